@@ -2,10 +2,12 @@ package io.distributedlock;
 
 import java.time.Clock;
 import java.util.Date;
+import java.util.List;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaConstructor;
 import com.tngtech.archunit.core.domain.JavaMember;
 import com.tngtech.archunit.core.domain.JavaModifier;
@@ -65,7 +67,7 @@ class ArchitectureTests {
 
 	private static final String WALL_CLOCK = API + ".redis.redlock.WallClock";
 
-	private static final String DAY_CLOCK = API + ".engine.MonotonicClock";
+	private static final String DAY_CLOCK = API + ".engine.LockClock";
 
 	@ArchTest
 	static final ArchRule packagesAreFreeOfCycles = slices().matching("(**)").should().beFreeOfCycles();
@@ -96,6 +98,20 @@ class ArchitectureTests {
 		.should()
 		.dependOnClassesThat()
 		.resideInAnyPackage(REDIS, "io.lettuce..", "org.springframework.data..");
+
+	@ArchTest
+	static void eachPartOfTheEngineUsesOnlyThoseAfterIt(JavaClasses classes) {
+		List<String> parts = List.of("LockTemplate", "LockEngine", "Waits", "Leases", "LeaseWatch", "LocalQueues",
+				"Contenders");
+		for (int i = 1; i < parts.size(); i++) {
+			noClasses().that()
+				.haveSimpleName(parts.get(i))
+				.should()
+				.dependOnClassesThat()
+				.haveNameMatching(".*\\.(%s)".formatted(String.join("|", parts.subList(0, i))))
+				.check(classes);
+		}
+	}
 
 	@ArchTest
 	static final ArchRule interceptorKnowsNoEngineAndNoStoreImplementation = noClasses().that()

@@ -48,7 +48,7 @@ final class BackgroundReleases {
 
 	private final LockTimer timer;
 
-	private final MonotonicClock clock;
+	private final LockClock clock;
 
 	private final StoreHealth health;
 
@@ -60,7 +60,7 @@ final class BackgroundReleases {
 
 	private final AtomicBoolean ticking = new AtomicBoolean();
 
-	BackgroundReleases(LockStore store, LockTimer timer, MonotonicClock clock, StoreHealth health, Warnings warnings) {
+	BackgroundReleases(LockStore store, LockTimer timer, LockClock clock, StoreHealth health, Warnings warnings) {
 		this.store = store;
 		this.timer = timer;
 		this.clock = clock;

@@ -64,17 +64,17 @@ final class Contender {
 	 */
 	private volatile boolean queued;
 
-	private volatile boolean told;
+	private volatile boolean hinted;
 
 	/**
 	 * Whether a question that a message has caused is under way.
 	 */
-	private boolean askingAsTold;
+	private boolean askingAfterHint;
 
 	/**
 	 * Whether another message has arrived meanwhile.
 	 */
-	private boolean toldAgain;
+	private boolean hintedAgain;
 
 	/**
 	 * Whether the lease was lost in the store. This may be known before the lease exists.
@@ -243,7 +243,7 @@ final class Contender {
 	 * token for all of its threads, but each lease starts with the full time.
 	 */
 	private boolean isNextLease(Busy busy, long ends) {
-		Holder before = holder();
+		SeenHolder before = holder();
 		if (before == null) {
 			return false;
 		}
@@ -288,7 +288,7 @@ final class Contender {
 	/**
 	 * Return whether enough of the validity of a grant is left to enter the lock.
 	 */
-	boolean isSound(Grant grant, long now) {
+	boolean hasEnoughValidity(Grant grant, long now) {
 		long validity = HeldLease.endOfValidity(grant.sentAt(), this.request.ttl()) - now;
 		return validity >= this.request.ttl().toNanos() / LEAST_VALIDITY;
 	}
@@ -358,7 +358,7 @@ final class Contender {
 	/**
 	 * Return the holder of the lock according to the last answer that named one.
 	 */
-	@Nullable Holder holder() {
+	@Nullable SeenHolder holder() {
 		Answer busy = this.latestBusy;
 		return (busy != null) ? busy.holder() : null;
 	}
@@ -391,10 +391,10 @@ final class Contender {
 	 * more question after it
 	 */
 	synchronized boolean hintReceived() {
-		this.told = true;
-		this.toldAgain = this.askingAsTold;
-		this.askingAsTold = true;
-		return !this.toldAgain;
+		this.hinted = true;
+		this.hintedAgain = this.askingAfterHint;
+		this.askingAfterHint = true;
+		return !this.hintedAgain;
 	}
 
 	/**
@@ -402,9 +402,9 @@ final class Contender {
 	 * @return whether to ask again, as another message has arrived meanwhile
 	 */
 	synchronized boolean hintAnswered() {
-		this.askingAsTold = this.toldAgain && isOpen();
-		this.toldAgain = false;
-		return this.askingAsTold;
+		this.askingAfterHint = this.hintedAgain && isOpen();
+		this.hintedAgain = false;
+		return this.askingAfterHint;
 	}
 
 	/**
@@ -421,8 +421,8 @@ final class Contender {
 	/**
 	 * Return whether the owner was queued but got no message that it is its turn.
 	 */
-	boolean isForgotten() {
-		return this.queued && !this.told;
+	boolean hasMissedItsHint() {
+		return this.queued && !this.hinted;
 	}
 
 	/**
@@ -461,8 +461,9 @@ final class Contender {
 			return (other != null && other.sentAt() - this.sentAt > 0) ? other : this;
 		}
 
-		@Nullable Holder holder() {
-			return (this.busy != null) ? new Holder(this.busy.holder(), this.busy.heldFor(), this.receivedAt) : null;
+		@Nullable SeenHolder holder() {
+			return (this.busy != null) ? new SeenHolder(this.busy.holder(), this.busy.heldFor(), this.receivedAt)
+					: null;
 		}
 
 	}

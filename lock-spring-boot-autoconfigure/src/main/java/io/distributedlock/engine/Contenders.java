@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.function.Supplier;
 
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.HeldLease.Grant;
@@ -51,7 +52,10 @@ final class Contenders {
 
 	private final OwnerTokens ownerTokens;
 
-	private final Listener listener;
+	/**
+	 * Supplied late, as the listener itself needs the contenders.
+	 */
+	private final Supplier<Listener> listener;
 
 	private final StoreHealth health;
 
@@ -60,7 +64,7 @@ final class Contenders {
 	private final Sweep sweep;
 
 	Contenders(LockStore store, BackgroundReleases releases, LockTimer timer, LockClock clock, OwnerTokens ownerTokens,
-			StoreHealth health, Listener listener) {
+			StoreHealth health, Supplier<Listener> listener) {
 		this.store = store;
 		this.releases = releases;
 		this.timer = timer;
@@ -102,9 +106,9 @@ final class Contenders {
 
 	/**
 	 * Ask the store.
-	 * @param told whether a message is the reason
+	 * @param hinted whether a message is the reason
 	 */
-	private void ask(Contender contender, boolean told) {
+	private void ask(Contender contender, boolean hinted) {
 		long sentAt = this.clock.nanoTime();
 		contender.asks(sentAt, interval(contender));
 		this.sweep.by(contender.nextCheck());
@@ -113,7 +117,7 @@ final class Contenders {
 		CompletableFuture<AcquireReply> answer = question.toCompletableFuture();
 		if (StoreCalls.isAnswered(answer)) {
 			replyReceived(contender, answer.join(), sentAt);
-			askAgainIfTold(contender, told);
+			askAgainIfHinted(contender, hinted);
 			return;
 		}
 		question.whenComplete((reply, failure) -> {
@@ -123,12 +127,12 @@ final class Contenders {
 			else {
 				replyReceived(contender, reply, sentAt);
 			}
-			askAgainIfTold(contender, told);
+			askAgainIfHinted(contender, hinted);
 		});
 	}
 
-	private void askAgainIfTold(Contender contender, boolean told) {
-		if (told && contender.hintAnswered()) {
+	private void askAgainIfHinted(Contender contender, boolean hinted) {
+		if (hinted && contender.hintAnswered()) {
 			ask(contender, true);
 		}
 	}
@@ -190,7 +194,7 @@ final class Contenders {
 			this.health.answered();
 		}
 		if (reply instanceof AcquireReply.Granted granted) {
-			if (contender.isForgotten()) {
+			if (contender.hasMissedItsHint()) {
 				this.store.verifyListening();
 			}
 			grantReceived(contender, new Grant(granted.fencingToken(), sentAt, contender.handOver()));
@@ -209,7 +213,7 @@ final class Contenders {
 			ask(contender);
 		}
 		// If this machine was suspended, part of the lease has passed unnoticed
-		else if (contender.isSound(grant, now) && this.clock.hasRunSince(grant.sentAt())) {
+		else if (contender.hasEnoughValidity(grant, now) && this.clock.hasRunSince(grant.sentAt())) {
 			win(contender, grant, now);
 		}
 		else {
@@ -221,23 +225,25 @@ final class Contenders {
 
 	private void win(Contender contender, Grant grant, long now) {
 		if (contender.win(grant, now)) {
-			this.listener.granted(contender);
+			if (!this.listener.get().granted(contender)) {
+				this.releases.release(contender.request(), 0, false);
+			}
 			// Not earlier, so that the owner can be found at any time
 			this.open.remove(contender.request().owner());
 		}
 		else {
-			releaseUnlessInUse(contender);
+			releaseUnlessInUse(contender, false);
 		}
 	}
 
 	private void busyReceived(Contender contender, AcquireReply.Busy busy, long sentAt) {
 		contender.busyReceived(busy, sentAt, this.clock.nanoTime(), interval(contender));
 		if (contender.isOpen()) {
-			this.listener.questionEnded(contender);
+			this.listener.get().questionEnded(contender);
 			planCheck(contender);
 		}
-		else if (contender.isQueued() && !releaseUnlessInUse(contender)) {
-			this.listener.verify(contender.request().owner(), LeaseWatch.NOT_THE_HOLDER);
+		else if (contender.isQueued()) {
+			releaseUnlessInUse(contender, true);
 		}
 	}
 
@@ -249,17 +255,17 @@ final class Contenders {
 				if (contender.isQueued()) {
 					release(contender);
 				}
-				this.listener.refused(contender, failure);
+				this.listener.get().refused(contender, failure);
 			}
 			return;
 		}
 		contender.failureReceived(unavailable, sentAt, this.clock.nanoTime());
 		if (contender.isOpen()) {
-			this.listener.questionEnded(contender);
+			this.listener.get().questionEnded(contender);
 			planCheck(contender);
 		}
 		else {
-			releaseUnlessInUse(contender);
+			releaseUnlessInUse(contender, false);
 		}
 	}
 
@@ -267,15 +273,13 @@ final class Contenders {
 	 * Release once more after a late answer, unless a thread uses the lock. The store may
 	 * have read the question after the release that followed it, and so have given the
 	 * owner the lock or a place in the queue again.
-	 * @return whether it was released
+	 * @param busy whether the answer has named another holder
 	 */
-	private boolean releaseUnlessInUse(Contender contender) {
-		boolean used = !contender.isClosed() && this.listener.isInUse(contender);
-		if (!used) {
+	private void releaseUnlessInUse(Contender contender, boolean busy) {
+		if (contender.isClosed() || !this.listener.get().answeredAfterGrant(contender, busy)) {
 			this.releases.releaseLate(contender.request(), contender.restOfMinHold(this.clock.nanoTime()),
 					contender.isBroken());
 		}
-		return !used;
 	}
 
 	private void release(Contender contender) {
@@ -342,8 +346,9 @@ final class Contenders {
 
 		/**
 		 * The contender has won the lock.
+		 * @return false if no waiter wants it any more
 		 */
-		void granted(Contender contender);
+		boolean granted(Contender contender);
 
 		/**
 		 * The lock is busy, or the answer was unusable. The contender continues.
@@ -356,16 +361,11 @@ final class Contenders {
 		void refused(Contender contender, Throwable failure);
 
 		/**
-		 * Ask the store whether an owner still holds the lock that it has won.
-		 * @param reason why the lease is lost if the owner does not
+		 * Another question of the contender has ended after it had won the lock.
+		 * @param busy whether the store has named another holder
+		 * @return whether a thread still holds the lock, or is about to enter it
 		 */
-		void verify(String owner, String reason);
-
-		/**
-		 * Return whether a thread holds the lock that the contender has won, or is about
-		 * to enter it.
-		 */
-		boolean isInUse(Contender contender);
+		boolean answeredAfterGrant(Contender contender, boolean busy);
 
 	}
 

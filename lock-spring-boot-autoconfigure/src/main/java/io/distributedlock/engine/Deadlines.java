@@ -15,7 +15,7 @@ final class Deadlines {
 
 	private static final Log logger = LogFactory.getLog(Deadlines.class);
 
-	private final MonotonicClock clock;
+	private final LockClock clock;
 
 	private final ConcurrentSkipListSet<Deadline> pending = new ConcurrentSkipListSet<>();
 
@@ -23,7 +23,7 @@ final class Deadlines {
 
 	private final Sweep sweep;
 
-	Deadlines(LockTimer timer, MonotonicClock clock) {
+	Deadlines(LockTimer timer, LockClock clock) {
 		this.clock = clock;
 		this.sweep = new Sweep(timer, clock, this::runDue);
 	}

@@ -253,8 +253,8 @@ final class HeldLease implements LockHold {
 	/**
 	 * Describe the holder to a caller that does not get the lock.
 	 */
-	Holder seen(long now) {
-		return new Holder(owner(), Duration.ofNanos(now - this.acquiredAt), now);
+	SeenHolder seen(long now) {
+		return new SeenHolder(owner(), Duration.ofNanos(now - this.acquiredAt), now);
 	}
 
 	/**
@@ -383,7 +383,7 @@ final class HeldLease implements LockHold {
 	 * End the lease on purpose, unless it has ended.
 	 * @return whether it was held until now
 	 */
-	boolean end() {
+	boolean markReleased() {
 		return STATE.compareAndSet(this, HELD, RELEASED);
 	}
 
@@ -403,7 +403,7 @@ final class HeldLease implements LockHold {
 	 * Mark the lease as lost.
 	 * @return whether it was held until now
 	 */
-	boolean lose() {
+	boolean markLost() {
 		return STATE.compareAndSet(this, HELD, LOST);
 	}
 
@@ -432,7 +432,7 @@ final class HeldLease implements LockHold {
 	}
 
 	/**
-	 * Run the actions for a loss, after {@link #lose()}.
+	 * Run the actions for a loss, after {@link #markLost()}.
 	 */
 	void reactToLoss() {
 		LossReactions all = this.reactions;
@@ -545,11 +545,11 @@ final class HeldLease implements LockHold {
 	}
 
 	/**
-	 * Return whether the store has confirmed the lease since the latest gap of the clock.
-	 * @param gaps the number of gaps so far
+	 * Return whether this lease can be trusted until its validity ends: this machine was
+	 * not suspended since the lease began, or the store has confirmed the lease since.
 	 */
-	boolean isConfirmedAfterGaps(int gaps) {
-		return this.confirmedAfterGaps == (short) gaps;
+	boolean isTrusted(LockClock clock) {
+		return clock.hasRunSince(this.acquiredAt) || this.confirmedAfterGaps == (short) clock.gaps();
 	}
 
 	void confirmedAfterGaps(int gaps) {

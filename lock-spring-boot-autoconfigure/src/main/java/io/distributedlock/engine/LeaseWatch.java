@@ -51,6 +51,14 @@ final class LeaseWatch {
 
 	private static final long INTERVAL = Duration.ofMillis(500).toNanos();
 
+	/**
+	 * A renewal for so short a time changes nothing. It only tells whether the lock is
+	 * still held.
+	 */
+	private static final Duration NOT_RENEWED = Duration.ofMillis(1);
+
+	static final String RELEASED_BY_FORCE = "it was released by force";
+
 	static final String NOT_THE_HOLDER = "the store no longer has it as the holder";
 
 	private final LockStore store;
@@ -58,6 +66,8 @@ final class LeaseWatch {
 	private final BackgroundReleases releases;
 
 	private final LocalQueues queues;
+
+	private final Contenders contenders;
 
 	private final LockClock clock;
 
@@ -83,11 +93,13 @@ final class LeaseWatch {
 	 * @param queues the queues with all leases that are held
 	 * @param longHold how long a lock may be held without a warning, or null for no limit
 	 */
-	LeaseWatch(LockStore store, BackgroundReleases releases, LocalQueues queues, LockTimer timer, LockClock clock,
-			LockListeners listeners, StoreHealth health, Warnings warnings, @Nullable Duration longHold) {
+	LeaseWatch(LockStore store, BackgroundReleases releases, LocalQueues queues, Contenders contenders, LockTimer timer,
+			LockClock clock, LockListeners listeners, StoreHealth health, Warnings warnings,
+			@Nullable Duration longHold) {
 		this.store = store;
 		this.releases = releases;
 		this.queues = queues;
+		this.contenders = contenders;
 		this.clock = clock;
 		this.listeners = listeners;
 		this.health = health;
@@ -115,11 +127,11 @@ final class LeaseWatch {
 		List<HeldLease> due = new ArrayList<>();
 		List<HeldLease> untrusted = new ArrayList<>();
 		boolean heldForLong = false;
-		for (HeldLease lease : this.queues.leases().toList()) {
+		for (HeldLease lease : this.queues.leases()) {
 			if (lease.hasEnded() || loseIfExpired(lease, now)) {
 				continue;
 			}
-			if (!isTrusted(lease)) {
+			if (!lease.isTrusted(this.clock)) {
 				untrusted.add(lease);
 				if (lease.isRenewalDue(now)) {
 					lease.planRetry(now);
@@ -127,7 +139,7 @@ final class LeaseWatch {
 			}
 			else if (lease.isRenewalDue(now)) {
 				lease.planNextRenewal(now);
-				if (!isOrphaned(lease)) {
+				if (!stopRenewingIfOrphaned(lease)) {
 					due.add(lease);
 				}
 			}
@@ -143,145 +155,7 @@ final class LeaseWatch {
 		}
 	}
 
-	private void renew(List<HeldLease> batch, long sentAt) {
-		List<LeaseRequest> requests = batch.stream().map((lease) -> lease.renewal(sentAt)).toList();
-		renewOrLose(batch, requests).whenComplete((renewed, failure) -> {
-			if (failure != null) {
-				renewalFailed(batch, StoreCalls.unwrap(failure));
-			}
-			else {
-				renewalAnswered(batch, requests, renewed, sentAt);
-			}
-		});
-	}
-
-	private void renewalAnswered(List<HeldLease> batch, List<LeaseRequest> requests, List<RenewReply> renewed,
-			long sentAt) {
-		long unknown = renewed.stream().filter((reply) -> reply == RenewReply.UNKNOWN).count();
-		this.failing = unknown > 0;
-		if (unknown > 0) {
-			failed("Could not renew %d lock(s), trying again until they run out".formatted(unknown),
-					new LockStoreUnavailableException("The store cannot tell who holds them", null));
-		}
-		for (int i = 0; i < batch.size(); i++) {
-			HeldLease lease = batch.get(i);
-			switch (renewed.get(i)) {
-				case RENEWED -> renewed(lease, requests.get(i).ttl(), sentAt);
-				case UNKNOWN -> retry(lease, null);
-				case LOST -> {
-					// renewOrLose has ended it
-				}
-			}
-		}
-	}
-
-	private void renewed(HeldLease lease, Duration ttl, long sentAt) {
-		if (lease.confirmRenewal(sentAt, ttl, this.clock.nanoTime())) {
-			lease.countRenewal();
-			this.listeners.renewed(lease);
-		}
-		else {
-			lose(lease, "its renewal was confirmed too late");
-		}
-	}
-
-	private void renewalFailed(List<HeldLease> batch, Throwable failure) {
-		failed("Could not renew %d lock(s), trying again until they run out".formatted(batch.size()), failure);
-		batch.forEach((lease) -> retry(lease, failure));
-	}
-
-	/**
-	 * Repeat a failed renewal soon. When the validity of the lease has ended, the next
-	 * visit declares it lost instead.
-	 */
-	private void retry(HeldLease lease, @Nullable Throwable failure) {
-		long now = this.clock.nanoTime();
-		lease.planRetry(now);
-		planVisit(lease, now);
-		this.listeners.renewalFailed(lease, failure);
-	}
-
-	private void failed(String message, Throwable failure) {
-		this.failing = true;
-		this.warnings.warn(logger, message, "renewal", failure);
-		this.health.failed(failure);
-	}
-
-	/**
-	 * Ask the store to renew leases, and end those that their owners no longer hold, even
-	 * if they have been passed on meanwhile.
-	 * <p>
-	 * A lease may also have been released meanwhile, and the store may keep its lock for
-	 * the rest of the shortest hold. If it reads the renewal after the release, the lock
-	 * would last for its whole time to live. So the store is told of the release again.
-	 */
-	CompletionStage<List<RenewReply>> renewOrLose(List<HeldLease> batch, List<LeaseRequest> requests) {
-		return StoreCalls.call(this.store, requests, LockStore::renew).whenComplete((replies, failure) -> {
-			for (int i = 0; i < batch.size(); i++) {
-				HeldLease lease = batch.get(i);
-				HeldLease last = lease.latest();
-				if (last.isKeptInStore()) {
-					this.releases.releaseLate(last.request(), last.restOfMinHold(this.clock.nanoTime()),
-							failure != null);
-				}
-				else if (failure == null && replies.get(i) == RenewReply.LOST) {
-					this.queues.lose(lease.queueKey(), lease.owner(), NOT_THE_HOLDER);
-				}
-			}
-		});
-	}
-
-	/**
-	 * Declare a lease lost if its validity has ended.
-	 * @return whether it has
-	 */
-	boolean loseIfExpired(HeldLease lease, long now) {
-		boolean over = lease.isExpired(now);
-		if (over) {
-			lose(lease, reasonOfEnd(lease, now));
-		}
-		return over;
-	}
-
-	private String reasonOfEnd(HeldLease lease, long now) {
-		if (lease.isHeldTooLong(now)) {
-			return "it was held for its longest time of " + lease.queueKey().maxHold();
-		}
-		long late = this.sweep.lateBy(now);
-		if (late >= INTERVAL) {
-			return "its time ran out while this JVM stood still for about %d ms"
-				.formatted(Duration.ofNanos(late).toMillis());
-		}
-		return "its time ran out" + (this.failing ? " because it could not be renewed" : "");
-	}
-
-	/**
-	 * Declare a lease lost, if it is still held: tell its holder and the listeners.
-	 */
-	void lose(HeldLease lease, String reason) {
-		if (lease.lose()) {
-			this.warnings.warn(logger,
-					"Lost lock %s: %s. Others may hold it while its body still runs.".formatted(lease, reason),
-					"lost " + lease.name());
-			try {
-				lease.reactToLoss();
-				this.queues.forget(lease);
-			}
-			catch (RuntimeException | Error ex) {
-				// Other leases still have to be renewed
-				logger.error("Could not handle the loss of lock %s".formatted(lease), ex);
-			}
-			this.listeners.lost(lease, reason);
-		}
-	}
-
-	private static void forEachBatch(List<HeldLease> leases, Consumer<List<HeldLease>> action) {
-		for (int from = 0; from < leases.size(); from += BATCH_SIZE) {
-			action.accept(leases.subList(from, Math.min(from + BATCH_SIZE, leases.size())));
-		}
-	}
-
-	private boolean isOrphaned(HeldLease lease) {
+	private boolean stopRenewingIfOrphaned(HeldLease lease) {
 		if (!lease.isOrphaned()) {
 			return false;
 		}
@@ -318,12 +192,191 @@ final class LeaseWatch {
 		}
 	}
 
+	private static void forEachBatch(List<HeldLease> leases, Consumer<List<HeldLease>> action) {
+		for (int from = 0; from < leases.size(); from += BATCH_SIZE) {
+			action.accept(leases.subList(from, Math.min(from + BATCH_SIZE, leases.size())));
+		}
+	}
+
+	// Renewal
+
+	private void renew(List<HeldLease> batch, long sentAt) {
+		List<LeaseRequest> requests = batch.stream().map((lease) -> lease.renewal(sentAt)).toList();
+		renewOrLose(batch, requests).whenComplete((renewed, failure) -> {
+			if (failure != null) {
+				renewalFailed(batch, StoreCalls.unwrap(failure));
+			}
+			else {
+				renewalAnswered(batch, requests, renewed, sentAt);
+			}
+		});
+	}
+
+	private void renewalAnswered(List<HeldLease> batch, List<LeaseRequest> requests, List<RenewReply> renewed,
+			long sentAt) {
+		long unknown = renewed.stream().filter((reply) -> reply == RenewReply.UNKNOWN).count();
+		this.failing = unknown > 0;
+		if (unknown > 0) {
+			reportFailedRenewals(unknown,
+					new LockStoreUnavailableException("The store cannot tell who holds them", null));
+		}
+		for (int i = 0; i < batch.size(); i++) {
+			HeldLease lease = batch.get(i);
+			switch (renewed.get(i)) {
+				case RENEWED -> renewed(lease, requests.get(i).ttl(), sentAt);
+				case UNKNOWN -> retry(lease, null);
+				case LOST -> {
+					// renewOrLose has ended it
+				}
+			}
+		}
+	}
+
+	private void renewed(HeldLease lease, Duration ttl, long sentAt) {
+		if (lease.confirmRenewal(sentAt, ttl, this.clock.nanoTime())) {
+			lease.countRenewal();
+			this.listeners.renewed(lease);
+		}
+		else {
+			lose(lease, "its renewal was confirmed too late");
+		}
+	}
+
+	private void renewalFailed(List<HeldLease> batch, Throwable failure) {
+		reportFailedRenewals(batch.size(), failure);
+		batch.forEach((lease) -> retry(lease, failure));
+	}
+
 	/**
-	 * Return whether a lease can be trusted until its validity ends: this machine was not
-	 * suspended since the lease began, or the store has confirmed the lease since.
+	 * Repeat a failed renewal soon. When the validity of the lease has ended, the next
+	 * visit declares it lost instead.
 	 */
-	boolean isTrusted(HeldLease lease) {
-		return this.clock.hasRunSince(lease.acquiredAt()) || lease.isConfirmedAfterGaps(this.clock.gaps());
+	private void retry(HeldLease lease, @Nullable Throwable failure) {
+		long now = this.clock.nanoTime();
+		lease.planRetry(now);
+		planVisit(lease, now);
+		this.listeners.renewalFailed(lease, failure);
+	}
+
+	private void reportFailedRenewals(long count, Throwable failure) {
+		this.failing = true;
+		this.warnings.warn(logger, "Could not renew %d lock(s), trying again until they run out".formatted(count),
+				"renewal", failure);
+		this.health.failed(failure);
+	}
+
+	/**
+	 * Ask the store to renew leases, and end those that their owners no longer hold, even
+	 * if they have been passed on meanwhile.
+	 * <p>
+	 * A lease may also have been released meanwhile, and the store may keep its lock for
+	 * the rest of the shortest hold. If it reads the renewal after the release, the lock
+	 * would last for its whole time to live. So the store is told of the release again.
+	 */
+	CompletionStage<List<RenewReply>> renewOrLose(List<HeldLease> batch, List<LeaseRequest> requests) {
+		return StoreCalls.call(this.store, requests, LockStore::renew).whenComplete((replies, failure) -> {
+			for (int i = 0; i < batch.size(); i++) {
+				HeldLease lease = batch.get(i);
+				HeldLease last = lease.latest();
+				if (last.isKeptInStore()) {
+					this.releases.releaseLate(last.request(), last.restOfMinHold(this.clock.nanoTime()),
+							failure != null);
+				}
+				else if (failure == null && replies.get(i) == RenewReply.LOST) {
+					loseOwner(lease.queueKey(), lease.owner(), NOT_THE_HOLDER);
+				}
+			}
+		});
+	}
+
+	// Loss
+
+	/**
+	 * Declare a lease lost if its validity has ended.
+	 * @return whether it has
+	 */
+	boolean loseIfExpired(HeldLease lease, long now) {
+		boolean over = lease.isExpired(now);
+		if (over) {
+			lose(lease, reasonOfEnd(lease, now));
+		}
+		return over;
+	}
+
+	private String reasonOfEnd(HeldLease lease, long now) {
+		if (lease.isHeldTooLong(now)) {
+			return "it was held for its longest time of " + lease.queueKey().maxHold();
+		}
+		long late = this.sweep.lateBy(now);
+		if (late >= INTERVAL) {
+			return "its time ran out while this JVM stood still for about %d ms"
+				.formatted(Duration.ofNanos(late).toMillis());
+		}
+		return "its time ran out" + (this.failing ? " because it could not be renewed" : "");
+	}
+
+	/**
+	 * End the lease of an owner whose lock was released by force.
+	 */
+	void releasedByForce(String owner) {
+		QueueKey queueKey = this.contenders.hinted(owner) ? null : this.queues.find(owner);
+		if (queueKey != null) {
+			loseOwner(queueKey, owner, RELEASED_BY_FORCE);
+		}
+	}
+
+	/**
+	 * End the lease of an owner that no longer holds its lock in the store, even if the
+	 * lease has been passed on to another thread.
+	 */
+	void loseOwner(QueueKey queueKey, String owner, String reason) {
+		Contender winner = this.contenders.find(owner);
+		if (winner != null && winner.isWon()) {
+			// Its lease may not exist yet
+			winner.loseLease();
+		}
+		HeldLease lease = this.queues.takeLease(queueKey, owner);
+		if (lease != null) {
+			lose(lease, reason);
+		}
+	}
+
+	/**
+	 * Declare a lease lost, if it is still held: tell its holder and the listeners.
+	 */
+	void lose(HeldLease lease, String reason) {
+		if (lease.markLost()) {
+			this.warnings.warn(logger,
+					"Lost lock %s: %s. Others may hold it while its body still runs.".formatted(lease, reason),
+					"lost " + lease.name());
+			try {
+				lease.reactToLoss();
+				this.queues.forget(lease);
+			}
+			catch (RuntimeException | Error ex) {
+				// Other leases still have to be renewed
+				logger.error("Could not handle the loss of lock %s".formatted(lease), ex);
+			}
+			this.listeners.lost(lease, reason);
+		}
+	}
+
+	// Checks of leases that are in doubt
+
+	/**
+	 * Ask the store whether an owner still holds the lock that it has won.
+	 * @param reason why the lease is lost if the owner does not
+	 */
+	void checkOwner(String owner, String reason) {
+		QueueKey queueKey = this.queues.find(owner);
+		if (queueKey != null) {
+			List<LeaseRequest> question = List.of(new LeaseRequest(queueKey.key(), owner, NOT_RENEWED));
+			StoreCalls.call(this.store, question, LockStore::renew).whenComplete((replies, failure) -> {
+				if (failure == null && replies.get(0) == RenewReply.LOST) {
+					loseOwner(queueKey, owner, reason);
+				}
+			});
+		}
 	}
 
 	/**
@@ -331,7 +384,7 @@ final class LeaseWatch {
 	 * been missed.
 	 */
 	void checkAll() {
-		check(this.queues.leases().toList());
+		check(this.queues.leases());
 	}
 
 	/**

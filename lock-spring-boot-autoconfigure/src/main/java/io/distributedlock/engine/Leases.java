@@ -45,7 +45,7 @@ final class Leases {
 
 	private final LockSettings settings;
 
-	private final MonotonicClock clock;
+	private final LockClock clock;
 
 	private final LocalQueues queues;
 
@@ -78,14 +78,14 @@ final class Leases {
 	 * @param surroundings the surroundings of the locked sections of each thread
 	 * @param completions runs the dependent stages of releases that did not block
 	 */
-	Leases(LockStore store, LockSettings settings, MonotonicClock clock, LocalQueues queues,
+	Leases(LockStore store, LockSettings settings, LockClock clock, LocalQueues queues, LeaseWatch watch,
 			BackgroundReleases backgroundReleases, ThreadLeases threadLeases, Surroundings surroundings,
 			Deadlines deadlines, Executor completions, LockListeners listeners, StoreHealth health, Warnings warnings) {
 		this.store = store;
 		this.settings = settings;
 		this.clock = clock;
 		this.queues = queues;
-		this.watch = queues.watch();
+		this.watch = watch;
 		this.backgroundReleases = backgroundReleases;
 		this.threadLeases = threadLeases;
 		this.surroundings = surroundings;
@@ -94,6 +94,21 @@ final class Leases {
 		this.listeners = listeners;
 		this.health = health;
 		this.warnings = warnings;
+	}
+
+	/**
+	 * Begin the lease that a waiter has been given: watch it, and wake the waiter.
+	 */
+	void begin(Waiter waiter) {
+		this.watch.watch(waiter.lease());
+		waiter.endWithLease();
+	}
+
+	/**
+	 * Let the current thread own a new lease, so that it can enter it again.
+	 */
+	void attach(HeldLease lease) {
+		this.threadLeases.add(lease);
 	}
 
 	/**
@@ -134,14 +149,14 @@ final class Leases {
 		if (!lease.isHeld(this.clock.nanoTime())) {
 			return false;
 		}
-		if (this.watch.isTrusted(lease)) {
+		if (lease.isTrusted(this.clock)) {
 			return true;
 		}
 		CompletionStage<Void> check = this.watch.check(List.of(lease));
 		if (!NonBlockingThreads.isCurrent()) {
 			await(check.toCompletableFuture());
 		}
-		return lease.isHeld(this.clock.nanoTime()) && this.watch.isTrusted(lease);
+		return lease.isHeld(this.clock.nanoTime()) && lease.isTrusted(this.clock);
 	}
 
 	Duration remainingValidity(HeldLease lease) {
@@ -304,7 +319,7 @@ final class Leases {
 	 */
 	CompletableFuture<Void> releaseAll() {
 		List<CompletableFuture<ReleaseOutcome>> releases = new ArrayList<>();
-		for (HeldLease lease : this.queues.leases().toList()) {
+		for (HeldLease lease : this.queues.leases()) {
 			Ending ending = endLease(lease, true);
 			CompletableFuture<Boolean> answer = tellStore(lease, ending).toCompletableFuture();
 			lease.reactToLoss();
@@ -371,14 +386,19 @@ final class Leases {
 	private Ending endLease(HeldLease lease, boolean used) {
 		long now = this.clock.nanoTime();
 		this.watch.loseIfExpired(lease, now);
-		if (!lease.end()) {
+		if (!lease.markReleased()) {
 			return lease.isReleased() ? Ending.RELEASED_BEFORE : Ending.LOST;
 		}
 		if (used && lease.restOfMinHold(now) > 0) {
 			lease.keepInStore();
 			return Ending.KEPT;
 		}
-		return this.queues.pass(lease) ? Ending.PASSED : Ending.RELEASED;
+		Waiter next = this.queues.pass(lease);
+		if (next == null) {
+			return Ending.RELEASED;
+		}
+		begin(next);
+		return Ending.PASSED;
 	}
 
 	/**

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LocalQueue {
 
-	private final boolean inOrder;
+	private final boolean fair;
 
 	private @Nullable Waiter first;
 
@@ -38,8 +38,8 @@ final class LocalQueue {
 
 	private long grantedAt;
 
-	LocalQueue(boolean inOrder) {
-		this.inOrder = inOrder;
+	LocalQueue(boolean fair) {
+		this.fair = fair;
 	}
 
 	boolean isEmpty() {
@@ -100,7 +100,7 @@ final class LocalQueue {
 	 * Return the waiter that needs a contender, or null if there is none.
 	 */
 	@Nullable Waiter waiterWithoutContender() {
-		return (this.contender == null && (this.lease == null || this.inOrder)) ? this.first : null;
+		return (this.contender == null && (this.lease == null || this.fair)) ? this.first : null;
 	}
 
 	boolean isUnused() {
@@ -113,7 +113,7 @@ final class LocalQueue {
 
 	void contend(Contender contender) {
 		this.contender = contender;
-		this.candidate = this.inOrder ? this.first : null;
+		this.candidate = this.fair ? this.first : null;
 	}
 
 	/**
@@ -122,7 +122,7 @@ final class LocalQueue {
 	 */
 	@Nullable Contender takeUnneededContender() {
 		Contender current = this.contender;
-		boolean needed = !isEmpty() && (!this.inOrder || this.first == this.candidate);
+		boolean needed = !isEmpty() && (!this.fair || this.first == this.candidate);
 		if (current != null && !needed) {
 			this.contender = null;
 			return current;
@@ -134,12 +134,20 @@ final class LocalQueue {
 		return this.lease;
 	}
 
+	@Nullable HeldLease leaseOf(String owner) {
+		return (this.lease != null && this.lease.owner().equals(owner)) ? this.lease : null;
+	}
+
+	boolean uses(Contender other) {
+		return other.equals(this.contender) || leaseOf(other.request().owner()) != null;
+	}
+
 	/**
 	 * Give the lock that a contender has won to the first waiter.
 	 * @return the waiter, to be woken, or null if there is none or the contender has been
 	 * replaced
 	 */
-	@Nullable Waiter enter(Contender winner) {
+	@Nullable Waiter grant(Contender winner) {
 		if (!winner.equals(this.contender)) {
 			return null;
 		}
@@ -147,7 +155,7 @@ final class LocalQueue {
 		this.passes = 0;
 		this.grantedAt = winner.wonAt();
 		Waiter next = claimNext();
-		return (next != null) ? enter(next, winner.leaseOf(next)) : null;
+		return (next != null) ? give(next, winner.leaseOf(next)) : null;
 	}
 
 	/**
@@ -156,7 +164,7 @@ final class LocalQueue {
 	 * @return the waiter, to be woken, or null
 	 */
 	@Nullable Waiter pass(HeldLease from, long now, int maxPasses, long maxTime) {
-		if (this.inOrder || !from.equals(this.lease) || this.passes >= maxPasses || now - this.grantedAt >= maxTime
+		if (this.fair || !from.equals(this.lease) || this.passes >= maxPasses || now - this.grantedAt >= maxTime
 				|| !from.isFitToPass(now)) {
 			return null;
 		}
@@ -165,12 +173,12 @@ final class LocalQueue {
 			return null;
 		}
 		this.passes++;
-		return enter(next, from.passTo(next, now));
+		return give(next, from.passTo(next, now));
 	}
 
-	private Waiter enter(Waiter waiter, HeldLease entered) {
-		this.lease = entered;
-		waiter.gets(entered);
+	private Waiter give(Waiter waiter, HeldLease given) {
+		this.lease = given;
+		waiter.setLease(given);
 		return waiter;
 	}
 
@@ -179,21 +187,23 @@ final class LocalQueue {
 	 * @return the lease, or null if this owner has none here
 	 */
 	@Nullable HeldLease takeLease(String owner) {
-		HeldLease current = this.lease;
-		if (current == null || !current.owner().equals(owner)) {
-			return null;
+		HeldLease taken = leaseOf(owner);
+		if (taken != null) {
+			this.lease = null;
 		}
-		this.lease = null;
-		return current;
+		return taken;
 	}
 
 	/**
 	 * Forget a lease that has ended.
+	 * @return false if the queue no longer had it
 	 */
-	void forget(HeldLease ended) {
-		if (ended.equals(this.lease)) {
+	boolean forget(HeldLease ended) {
+		boolean known = ended.equals(this.lease);
+		if (known) {
 			this.lease = null;
 		}
+		return known;
 	}
 
 	/**

@@ -2,6 +2,7 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -14,7 +15,7 @@ import org.apache.commons.logging.LogFactory;
  * They also drift apart when the time of day is set. So a gap never ends a lease. It is a
  * reason to ask the store before the lease is trusted again.
  */
-final class LockClock implements MonotonicClock {
+final class LockClock {
 
 	private static final Log logger = LogFactory.getLog(LockClock.class);
 
@@ -25,18 +26,24 @@ final class LockClock implements MonotonicClock {
 
 	private static final int MAX_LOOKS = 10;
 
-	private final MonotonicClock clock;
+	private final LongSupplier nanoTime;
+
+	private final LongSupplier currentTimeMillis;
 
 	private volatile Gap latest;
 
-	LockClock(MonotonicClock clock) {
-		this.clock = clock;
-		this.latest = new Gap(0, difference(), clock.nanoTime());
+	LockClock() {
+		this(System::nanoTime, System::currentTimeMillis);
 	}
 
-	@Override
-	public long nanoTime() {
-		return this.clock.nanoTime();
+	LockClock(LongSupplier nanoTime, LongSupplier currentTimeMillis) {
+		this.nanoTime = nanoTime;
+		this.currentTimeMillis = currentTimeMillis;
+		this.latest = new Gap(0, difference(), nanoTime());
+	}
+
+	long nanoTime() {
+		return this.nanoTime.getAsLong();
 	}
 
 	/**
@@ -58,7 +65,7 @@ final class LockClock implements MonotonicClock {
 	}
 
 	private long difference() {
-		return TimeUnit.MILLISECONDS.toNanos(this.clock.currentTimeMillis()) - this.clock.nanoTime();
+		return TimeUnit.MILLISECONDS.toNanos(this.currentTimeMillis.getAsLong()) - nanoTime();
 	}
 
 	/**
@@ -67,9 +74,9 @@ final class LockClock implements MonotonicClock {
 	 */
 	private synchronized Gap look() {
 		for (int i = 0; i < MAX_LOOKS; i++) {
-			long before = this.clock.nanoTime();
+			long before = nanoTime();
 			long difference = difference();
-			long now = this.clock.nanoTime();
+			long now = nanoTime();
 			if (now - before < TOLERANCE / 2) {
 				long gap = difference - this.latest.difference();
 				if (Math.abs(gap) > TOLERANCE) {

@@ -18,12 +18,17 @@ import org.apache.commons.logging.LogFactory;
 /**
  * One run of the engine, from start to stop. Owns the timer, all leases and all waiters.
  * <p>
- * Creates and connects the parts that do the work: callers wait in {@link Waits},
- * {@link LocalQueues} have the waiters and the holder of each lock, {@link Contenders}
- * ask the store, holders use and release their {@link Leases}, and the {@link LeaseWatch}
- * renews them.
+ * Connects the parts that do the work, and routes the messages of the store to them. Each
+ * part uses only those after it:
+ * <ol>
+ * <li>{@link Waits}: how callers wait, and how a wait ends.
+ * <li>{@link Leases}: what holders do, up to the release.
+ * <li>{@link LeaseWatch}: how leases are renewed and lost.
+ * <li>{@link LocalQueues}: the waiters and the holder of each lock in this JVM.
+ * <li>{@link Contenders}: how the store is asked for a lock.
+ * </ol>
  */
-final class LockEngine {
+final class LockEngine implements StoreListener {
 
 	private static final Log logger = LogFactory.getLog(LockEngine.class);
 
@@ -45,7 +50,11 @@ final class LockEngine {
 
 	private final BackgroundReleases backgroundReleases;
 
+	private final Contenders contenders;
+
 	private final LocalQueues queues;
+
+	private final LeaseWatch watch;
 
 	private final Leases leases;
 
@@ -58,22 +67,25 @@ final class LockEngine {
 	 * @param listeners the listeners of all locks
 	 * @param completions runs the dependent stages of callers that did not block
 	 */
-	LockEngine(LockStore store, LockSettings settings, MonotonicClock clock, ThreadLeases threadLeases,
+	LockEngine(LockStore store, LockSettings settings, LockClock clock, ThreadLeases threadLeases,
 			Surroundings surroundings, List<LockListener> listeners, Executor completions) {
 		this.store = store;
 		this.settings = settings;
-		this.clock = new LockClock(clock);
+		this.clock = clock;
 		this.ownerTokens = new OwnerTokens(settings.application());
 		this.deadlines = new Deadlines(this.timer, this.clock);
 		LockListeners all = new LockListeners(listeners, this.clock, this.warnings);
 		this.health = new StoreHealth(this.timer, this.clock, all, this::probe, settings.responseTimeout().toNanos());
 		this.backgroundReleases = new BackgroundReleases(store, this.timer, this.clock, this.health, this.warnings);
-		this.queues = new LocalQueues(store, settings, this.backgroundReleases, this.timer, this.clock,
-				this.ownerTokens, all, this.health, this.warnings);
-		this.leases = new Leases(store, settings, this.clock, this.queues, this.backgroundReleases, threadLeases,
+		this.contenders = new Contenders(store, this.backgroundReleases, this.timer, clock, this.ownerTokens,
+				this.health, this::waits);
+		this.queues = new LocalQueues(this.contenders, clock, settings.localHandovers());
+		this.watch = new LeaseWatch(store, this.backgroundReleases, this.queues, this.contenders, this.timer, clock,
+				all, this.health, this.warnings, settings.warnHeldLongerThan());
+		this.leases = new Leases(store, settings, clock, this.queues, this.watch, this.backgroundReleases, threadLeases,
 				surroundings, this.deadlines, completions, all, this.health, this.warnings);
-		this.waits = new Waits(settings, this.clock, this.queues, this.leases, this.deadlines, threadLeases, all,
-				completions);
+		this.waits = new Waits(settings, clock, this.queues, this.contenders, this.leases, this.watch, this.deadlines,
+				all, this.health, this.warnings, completions);
 	}
 
 	/**
@@ -83,11 +95,22 @@ final class LockEngine {
 		return this.ownerTokens.instance();
 	}
 
-	/**
-	 * Return the listener for messages of the store to this instance.
-	 */
-	StoreListener storeListener() {
-		return new StoreMessages(this.queues);
+	@Override
+	public void hinted(String owner) {
+		this.contenders.hinted(owner);
+	}
+
+	@Override
+	public void revoked(String owner) {
+		if (!this.contenders.hinted(owner)) {
+			this.watch.checkOwner(owner, LeaseWatch.RELEASED_BY_FORCE);
+		}
+	}
+
+	@Override
+	public void checkAll() {
+		this.contenders.checkAll();
+		this.watch.checkAll();
 	}
 
 	/**
@@ -127,7 +150,7 @@ final class LockEngine {
 	 */
 	LockActivity activity(int limit) {
 		long now = this.clock.nanoTime();
-		List<HeldLease> held = this.queues.leases().toList();
+		List<HeldLease> held = this.queues.leases();
 		List<Waiter> waiters = this.queues.waiters();
 		List<LockActivity.Hold> holds = held.stream()
 			.sorted(Comparator.comparingLong((HeldLease lease) -> lease.acquiredAt() - now))
@@ -142,8 +165,8 @@ final class LockEngine {
 		return new LockActivity(holds, held.size(), waits, waiters.size(), this.health.failure());
 	}
 
-	LocalQueues queues() {
-		return this.queues;
+	LeaseWatch watch() {
+		return this.watch;
 	}
 
 	Leases leases() {
@@ -159,7 +182,7 @@ final class LockEngine {
 	 * release time-out.
 	 */
 	void stop() {
-		this.queues.close();
+		this.waits.close();
 		long timeout = this.settings.releaseTimeout().toNanos();
 		long deadline = this.clock.nanoTime() + timeout;
 		try {

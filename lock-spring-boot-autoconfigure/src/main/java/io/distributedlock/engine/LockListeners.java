@@ -21,11 +21,11 @@ final class LockListeners {
 
 	private final LockListener[] listeners;
 
-	private final MonotonicClock clock;
+	private final LockClock clock;
 
 	private final Warnings warnings;
 
-	LockListeners(List<LockListener> listeners, MonotonicClock clock, Warnings warnings) {
+	LockListeners(List<LockListener> listeners, LockClock clock, Warnings warnings) {
 		this.warnings = warnings;
 		this.listeners = listeners.stream().filter(this::isActive).toArray(LockListener[]::new);
 		this.clock = clock;

@@ -20,7 +20,6 @@ import io.distributedlock.LockLeases;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
-import io.distributedlock.engine.Waits.WaitingFuture;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import org.apache.commons.logging.Log;
@@ -64,7 +63,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	private final List<LockListener> listeners;
 
-	private final MonotonicClock clock;
+	private final LockClock clock;
 
 	/**
 	 * Shared by all engines. A thread may continue while the template is stopped and
@@ -98,10 +97,10 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 * @param listeners the listeners of the locks
 	 */
 	public LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners) {
-		this(store, settings, listeners, System::nanoTime);
+		this(store, settings, listeners, new LockClock());
 	}
 
-	LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners, MonotonicClock clock) {
+	LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners, LockClock clock) {
 		Assert.notNull(store, "'store' must not be null");
 		Assert.notNull(settings, "'settings' must not be null");
 		this.store = store;
@@ -127,9 +126,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		if (held != null) {
 			return held;
 		}
-		refuseToBlock(spec);
-		this.surroundings.beforeAcquire(spec);
-		Waiter waiter = engine.waits().create(spec, Thread.currentThread());
+		Waiter waiter = blockingWaiter(engine, spec);
 		return required(engine.waits().await(waiter), waiter);
 	}
 
@@ -140,9 +137,14 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		if (held != null) {
 			return Optional.of(held);
 		}
-		refuseToBlock(spec);
+		return Optional.ofNullable(engine.waits().await(blockingWaiter(engine, spec)));
+	}
+
+	private Waiter blockingWaiter(LockEngine engine, LockSpec spec) {
+		NonBlockingThreads.refuse(spec.key(),
+				"Use acquireAsync, or let the @DistributedLock method return a Mono or Flux.");
 		this.surroundings.beforeAcquire(spec);
-		return Optional.ofNullable(engine.waits().await(engine.waits().create(spec, Thread.currentThread())));
+		return engine.waits().create(spec, Thread.currentThread());
 	}
 
 	@Override
@@ -186,11 +188,6 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 			throw waiter.notAcquired(this.clock.nanoTime());
 		}
 		return lease;
-	}
-
-	private static void refuseToBlock(LockSpec spec) {
-		NonBlockingThreads.refuse(spec.key(),
-				"Use acquireAsync, or let the @DistributedLock method return a Mono or Flux.");
 	}
 
 	@Override
@@ -271,8 +268,8 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 			String holder = (failure != null) ? null : before.holder();
 			if (holder != null && current != null) {
 				// The store tells this instance only if it listens already
-				current.queues().releasedByForce(holder);
-				before.others().forEach(current.queues()::releasedByForce);
+				current.watch().releasedByForce(holder);
+				before.others().forEach(current.watch()::releasedByForce);
 			}
 		});
 	}
@@ -320,7 +317,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	private void startStore(LockEngine engine) {
 		try {
-			awaitStore(engine, this.store.start(engine.instance(), engine.storeListener()));
+			awaitStore(engine, this.store.start(engine.instance(), engine));
 		}
 		catch (InvalidLockStoreException ex) {
 			engine.stop();

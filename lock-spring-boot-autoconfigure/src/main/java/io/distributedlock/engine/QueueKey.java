@@ -15,23 +15,23 @@ import org.jspecify.annotations.Nullable;
  * @param renew whether the lease is renewed
  * @param maxHold the longest hold, or null for no limit
  * @param minHold the shortest hold, or null for none
- * @param inOrder whether the queue is fair: each waiter has its own place in the queue of
+ * @param fair whether the queue is fair: each waiter has its own place in the queue of
  * the store, and leases are not passed on
  * @param permits how many may hold the lock at the same time
  * @param number zero, or a unique number for a caller with a queue of its own
  * @param waits whether the caller waits when the lock is busy
  */
 record QueueKey(String key, Duration ttl, boolean renew, @Nullable Duration maxHold, @Nullable Duration minHold,
-		boolean inOrder, int permits, int number, boolean waits) {
+		boolean fair, int permits, int number, boolean waits) {
 
-	static QueueKey shared(LockSpec spec, LockSettings settings) {
+	static QueueKey of(LockSpec spec, LockSettings settings) {
 		Boolean renewed = spec.renew();
 		Duration longest = longestHold(spec, settings);
 		Duration timeToLive = atLeast(spec.minHold(), orDefault(spec.ttl(), settings.ttl()));
 		// A lock that the store keeps after its release cannot be passed on
-		boolean inOrder = spec.isFair() || spec.minHold() != null;
+		boolean fair = spec.isFair() || spec.minHold() != null;
 		return new QueueKey(spec.key(), atMost(longest, timeToLive), (renewed != null) ? renewed : settings.renew(),
-				longest, spec.minHold(), inOrder, spec.permits(), 0, true);
+				longest, spec.minHold(), fair, spec.permits(), 0, true);
 	}
 
 	private static @Nullable Duration longestHold(LockSpec spec, LockSettings settings) {
@@ -64,7 +64,7 @@ record QueueKey(String key, Duration ttl, boolean renew, @Nullable Duration maxH
 	 * the lock.
 	 */
 	QueueKey alone(int uniqueNumber, boolean waiting) {
-		return new QueueKey(this.key, this.ttl, this.renew, this.maxHold, this.minHold, this.inOrder, this.permits,
+		return new QueueKey(this.key, this.ttl, this.renew, this.maxHold, this.minHold, this.fair, this.permits,
 				uniqueNumber, waiting);
 	}
 

@@ -29,7 +29,7 @@ final class StoreHealth {
 
 	private final LockTimer timer;
 
-	private final MonotonicClock clock;
+	private final LockClock clock;
 
 	private final LockListeners listeners;
 
@@ -44,7 +44,7 @@ final class StoreHealth {
 	 * @param trial acquires and releases a lock. The stage fails if that is impossible
 	 * @param responseTimeout how long the store has for an answer, in nanoseconds
 	 */
-	StoreHealth(LockTimer timer, MonotonicClock clock, LockListeners listeners, Supplier<CompletionStage<Void>> trial,
+	StoreHealth(LockTimer timer, LockClock clock, LockListeners listeners, Supplier<CompletionStage<Void>> trial,
 			long responseTimeout) {
 		this.timer = timer;
 		this.clock = clock;

@@ -12,7 +12,7 @@ final class Sweep {
 
 	private final LockTimer timer;
 
-	private final MonotonicClock clock;
+	private final LockClock clock;
 
 	private final Runnable action;
 
@@ -26,7 +26,7 @@ final class Sweep {
 	 * Create a sweep.
 	 * @param action the run, which has to plan the next one
 	 */
-	Sweep(LockTimer timer, MonotonicClock clock, Runnable action) {
+	Sweep(LockTimer timer, LockClock clock, Runnable action) {
 		this.timer = timer;
 		this.clock = clock;
 		this.action = action;

@@ -59,7 +59,7 @@ final class Waiter implements LockAttempt {
 
 	private volatile int contended;
 
-	private volatile @Nullable Holder holder;
+	private volatile @Nullable SeenHolder holder;
 
 	private @Nullable Contender lastAsked;
 
@@ -135,19 +135,19 @@ final class Waiter implements LockAttempt {
 		return this.phaseEnd;
 	}
 
-	void enter(Phase next, long end) {
+	void beginPhase(Phase next, long end) {
 		this.phase = next;
 		this.phaseEnd = end;
 	}
 
 	@Override
 	public @Nullable String holder() {
-		Holder seen = this.holder;
+		SeenHolder seen = this.holder;
 		LockHolder described = (seen != null) ? seen.describe(seen.seenAt()) : null;
 		return (described != null) ? described.instance() : null;
 	}
 
-	void heldBy(@Nullable Holder holder) {
+	void heldBy(@Nullable SeenHolder holder) {
 		this.holder = holder;
 	}
 
@@ -160,7 +160,7 @@ final class Waiter implements LockAttempt {
 	 * Create the error that says which owner holds the lock.
 	 */
 	LockNotAcquiredException notAcquired(long now) {
-		Holder seen = this.holder;
+		SeenHolder seen = this.holder;
 		return new LockNotAcquiredException(key(), Duration.ofNanos(now - this.startedAt),
 				(seen != null) ? seen.describe(now) : null);
 	}
@@ -221,7 +221,7 @@ final class Waiter implements LockAttempt {
 	/**
 	 * Set the lease with which the caller will be woken. Only after {@link #claim()}.
 	 */
-	void gets(HeldLease lease) {
+	void setLease(HeldLease lease) {
 		this.lease = lease;
 	}
 
@@ -232,11 +232,18 @@ final class Waiter implements LockAttempt {
 	}
 
 	/**
-	 * Wake the caller with a lease, or without one if another owner holds the lock. Only
-	 * after {@link #claim()}.
+	 * Wake the caller with its {@link #setLease lease}.
 	 */
-	void end(@Nullable HeldLease lease) {
-		this.outcome.complete(lease);
+	void endWithLease() {
+		this.outcome.complete(lease());
+	}
+
+	/**
+	 * Wake the caller without a lease, as the lock is busy. Only after {@link #claim()}.
+	 */
+	void endBusy(@Nullable SeenHolder holder) {
+		heldBy(holder);
+		this.outcome.complete(null);
 	}
 
 	/**

@@ -1,35 +1,44 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
+import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BiFunction;
 
 import io.distributedlock.LockAlreadyHeldException;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockException;
 import io.distributedlock.LockInterruptedException;
-import io.distributedlock.LockLease;
+import io.distributedlock.LockNotReplicatedException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreException;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.Deadlines.Deadline;
 import io.distributedlock.engine.Waiter.Phase;
+import io.distributedlock.store.LeaseRequest;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How callers wait for a lock, with or without blocking their thread.
- * <p>
- * A waiter queues up in {@link LocalQueues}. They end the wait when the waiter gets the
- * lock, or when the store refuses the request. If the wait time runs out first,
- * {@link #enterNextPhase} asks the store a last time. The answer ends the wait, in
- * {@link LocalQueues#questionEnded}. If there is none in time, {@link #enterNextPhase}
- * ends it. The blocked thread calls that method. For callers that do not block, the timer
- * does.
+ * How callers wait for a lock, and how each wait ends. A waiter joins its
+ * {@link LocalQueue}, whose {@link Contender} asks the store. The wait ends when:
+ * <ul>
+ * <li>the store has {@link #granted} the lock, or another thread of this JVM passes its
+ * lease on in {@link Leases};
+ * <li>the wait time is over, which is the {@code waitTime} of the lock or else
+ * {@code distributed-lock.wait-time}, 5 seconds by default. The store is
+ * {@link #askLastTime asked a last time}, and {@link #questionEnded its answer} decides;
+ * <li>that answer is {@link #endOverdue missing} after
+ * {@code distributed-lock.response-timeout}, 2 seconds by default;
+ * <li>the store has {@link #refused} the request, the caller {@link #cancel cancels}, or
+ * the engine {@link #close stops}.
+ * </ul>
+ * Several of these may happen at once. The first thread to {@link Waiter#claim claim} the
+ * waiter decides.
  */
-final class Waits {
+final class Waits implements Contenders.Listener {
 
 	private static final Log logger = LogFactory.getLog(Waits.class);
 
@@ -39,42 +48,58 @@ final class Waits {
 	 */
 	private static final long STALL = Duration.ofMillis(100).toNanos();
 
+	/**
+	 * How old an answer may be when the wait time of a caller is over. If it is older,
+	 * the store is asked once more, as the lock may be free by now.
+	 */
+	private static final long FRESH = Duration.ofMillis(10).toNanos();
+
+	/**
+	 * If the store has answered within this time, it counts as reachable.
+	 */
+	private static final long RECENT = Duration.ofSeconds(2).toNanos();
+
 	private final LockSettings settings;
 
-	private final MonotonicClock clock;
+	private final LockClock clock;
 
 	private final LocalQueues queues;
 
+	private final Contenders contenders;
+
 	private final Leases leases;
+
+	private final LeaseWatch watch;
 
 	private final Deadlines deadlines;
 
-	private final ThreadLeases threadLeases;
-
 	private final LockListeners listeners;
+
+	private final StoreHealth health;
+
+	private final Warnings warnings;
 
 	private final Executor completions;
 
-	private final long responseTimeout;
+	private final AtomicInteger ownQueues = new AtomicInteger();
 
-	private final AtomicInteger tries = new AtomicInteger();
-
-	/**
-	 * Create waits.
-	 * @param completions runs the dependent stages of callers that did not block
-	 */
-	Waits(LockSettings settings, MonotonicClock clock, LocalQueues queues, Leases leases, Deadlines deadlines,
-			ThreadLeases threadLeases, LockListeners listeners, Executor completions) {
+	Waits(LockSettings settings, LockClock clock, LocalQueues queues, Contenders contenders, Leases leases,
+			LeaseWatch watch, Deadlines deadlines, LockListeners listeners, StoreHealth health, Warnings warnings,
+			Executor completions) {
 		this.settings = settings;
 		this.clock = clock;
 		this.queues = queues;
+		this.contenders = contenders;
 		this.leases = leases;
+		this.watch = watch;
 		this.deadlines = deadlines;
-		this.threadLeases = threadLeases;
 		this.listeners = listeners;
+		this.health = health;
+		this.warnings = warnings;
 		this.completions = completions;
-		this.responseTimeout = settings.responseTimeout().toNanos();
 	}
+
+	// The caller waits
 
 	/**
 	 * Create a waiter that does not wait yet.
@@ -85,17 +110,16 @@ final class Waits {
 			throw new LockClosedException(spec.key());
 		}
 		Duration waitTime = (spec.waitTime() != null) ? spec.waitTime() : this.settings.waitTime();
-		QueueKey queueKey = QueueKey.shared(spec, this.settings);
+		QueueKey queueKey = QueueKey.of(spec, this.settings);
 		long now = this.clock.nanoTime();
 		if (!waitTime.isZero()) {
-			QueueKey joined = (spec.permits() == 1) ? queueKey : queueKey.alone(this.tries.incrementAndGet(), true);
+			QueueKey joined = (spec.permits() == 1) ? queueKey : queueKey.alone(this.ownQueues.incrementAndGet(), true);
 			return new Waiter(joined, spec, thread, now, waitTime.toNanos());
 		}
-		Waiter waiter = new Waiter(queueKey.alone(this.tries.incrementAndGet(), false), spec, thread, now, 0);
-		HeldLease holder = this.queues.holder(queueKey);
+		Waiter waiter = new Waiter(queueKey.alone(this.ownQueues.incrementAndGet(), false), spec, thread, now, 0);
+		HeldLease holder = this.queues.lease(queueKey);
 		if (holder != null && holder.isHeld(now) && waiter.claim()) {
-			waiter.heldBy(holder.seen(now));
-			waiter.end(null);
+			waiter.endBusy(holder.seen(now));
 		}
 		return waiter;
 	}
@@ -125,16 +149,65 @@ final class Waits {
 		queueUp(waiter);
 		try {
 			while (!waiter.isClaimed() && !waiter.awaitEnd(waiter.phaseEnd() - this.clock.nanoTime())) {
-				enterNextPhase(waiter);
+				beginNextPhase(waiter);
 			}
 		}
 		catch (InterruptedException ex) {
 			LockInterruptedException interrupted = new LockInterruptedException(waiter.key());
-			if (!this.queues.cancel(waiter, interrupted)) {
+			if (!cancel(waiter, interrupted)) {
 				discard(waiter);
 			}
 			Thread.currentThread().interrupt();
 			throw interrupted;
+		}
+	}
+
+	/**
+	 * Wait without blocking a thread.
+	 * @param future completes when the wait ends. If the caller completes it first, the
+	 * wait is cancelled
+	 */
+	<T> void awaitAsync(LockSpec spec, WaitingFuture<T> future) {
+		Waiter waiter = create(spec, null);
+		this.listeners.acquiring(waiter);
+		queueUp(waiter);
+		if (waiter.hasEnded()) {
+			complete(future, waiter);
+			return;
+		}
+		future.whenAbandoned(() -> cancel(waiter, future.hasLease() ? new LockAlreadyHeldException(waiter.key())
+				: new LockInterruptedException(waiter.key())));
+		waiter.whenEnded(() -> {
+			cancelPhaseEnd(future);
+			this.completions.execute(() -> complete(future, waiter));
+		});
+		if (waiter.isOverdue(this.clock.nanoTime())) {
+			beginNextPhase(waiter);
+		}
+		planPhaseEnd(waiter, future);
+	}
+
+	/**
+	 * Let the timer begin the next phase of a wait that blocks no thread.
+	 */
+	private void planPhaseEnd(Waiter waiter, WaitingFuture<?> future) {
+		if (!waiter.isClaimed()) {
+			future.setPhaseEnd(this.deadlines.add(waiter.phaseEnd(), () -> {
+				if (!waiter.isClaimed()) {
+					beginNextPhase(waiter);
+					planPhaseEnd(waiter, future);
+				}
+			}));
+			if (waiter.isClaimed()) {
+				cancelPhaseEnd(future);
+			}
+		}
+	}
+
+	private void cancelPhaseEnd(WaitingFuture<?> future) {
+		Deadline planned = future.phaseEnd();
+		if (planned != null) {
+			this.deadlines.remove(planned);
 		}
 	}
 
@@ -144,34 +217,306 @@ final class Waits {
 			this.listeners.contended(waiter);
 			return;
 		}
-		this.queues.queueUp(waiter);
+		if (!this.queues.add(waiter)) {
+			this.listeners.contended(waiter);
+		}
 		if (this.queues.isClosed()) {
-			this.queues.cancel(waiter, new LockClosedException(waiter.key()));
+			cancel(waiter, new LockClosedException(waiter.key()));
 		}
 	}
+
+	// The store answers
+
+	@Override
+	public boolean granted(Contender contender) {
+		QueueKey queueKey = contender.queueKey();
+		// Only a fair queue asks the store while it has a lease. The grant shows that
+		// this lease is over
+		HeldLease before = queueKey.fair() ? this.queues.lease(queueKey) : null;
+		Waiter first = this.queues.grant(contender);
+		if (before != null) {
+			this.watch.lose(before, LeaseWatch.NOT_THE_HOLDER);
+		}
+		if (first == null) {
+			return false;
+		}
+		this.leases.begin(first);
+		if (contender.isAwaitedByOverdueWaiter()) {
+			endOthers(queueKey, first.lease());
+		}
+		if (contender.isLeaseLost()) {
+			this.watch.loseOwner(queueKey, contender.request().owner(), LeaseWatch.NOT_THE_HOLDER);
+		}
+		return true;
+	}
+
+	/**
+	 * End the waiters whose wait time is over. They have only waited for this answer, and
+	 * it has given the lock to another thread of this JVM.
+	 */
+	private void endOthers(QueueKey queueKey, HeldLease holder) {
+		long now = this.clock.nanoTime();
+		this.queues.takeOut(queueKey, (queue) -> queue.claimAll((waiter) -> waiter.isOverdue(now)))
+			.forEach((waiter) -> waiter.endBusy(holder.seen(now)));
+	}
+
+	@Override
+	public void questionEnded(Contender contender) {
+		if (contender.queueKey().permits() > 1) {
+			warnOfOtherPermits(contender);
+		}
+		if (!this.listeners.isEmpty() && contender.isFoundBusy()) {
+			this.queues.waiters(contender.queueKey()).forEach(this.listeners::contended);
+		}
+		long now = this.clock.nanoTime();
+		List<Waiter> overdue = this.queues.takeOut(contender.queueKey(), (queue) -> contender.equals(queue.contender())
+				? queue.claimAll((waiter) -> isEndedByAnswer(waiter, contender, now)) : List.<Waiter>of());
+		overdue.forEach((waiter) -> endWithLatestAnswer(waiter, contender));
+	}
+
+	/**
+	 * Return whether the latest answer of the store ends a wait. An unusable answer, as
+	 * after a broken connection, does so only if the store is known to be down, or has
+	 * had enough time for a better answer.
+	 */
+	private boolean isEndedByAnswer(Waiter waiter, Contender contender, long now) {
+		return waiter.isOverdue(now)
+				&& (contender.failure() == null || !this.health.mayRecoverFor(waiter.startedAt(), now));
+	}
+
+	private void warnOfOtherPermits(Contender contender) {
+		SeenHolder holder = contender.holder();
+		int own = contender.queueKey().permits();
+		int others = (holder != null) ? LeaseRequest.permits(holder.owner()) : 1;
+		if (others > 1 && others != own) {
+			this.warnings.warn(logger,
+					"Lock '%s' has %s permits here, but %s elsewhere. Each caller uses its own number."
+						.formatted(contender.queueKey().key(), describe(own), describe(others)),
+					"permits");
+		}
+	}
+
+	private static String describe(int permits) {
+		return (permits == Integer.MAX_VALUE) ? "unlimited" : Integer.toString(permits);
+	}
+
+	@Override
+	public void refused(Contender contender, Throwable failure) {
+		List<Waiter> waiters = this.queues.takeOut(contender.queueKey(),
+				(queue) -> contender.equals(queue.contender()) ? queue.claimAll((waiter) -> true) : List.<Waiter>of());
+		waiters.forEach((waiter) -> waiter.fail((failure instanceof LockException) ? failure
+				: new LockStoreException("Lock '%s' was not acquired: %s".formatted(waiter.key(), failure), failure)));
+	}
+
+	@Override
+	public boolean answeredAfterGrant(Contender contender, boolean busy) {
+		boolean used = this.queues.isInUse(contender);
+		if (used && busy) {
+			this.watch.checkOwner(contender.request().owner(), LeaseWatch.NOT_THE_HOLDER);
+		}
+		return used;
+	}
+
+	// The wait time is over
 
 	/**
 	 * Go on with a wait that has not ended by the end of its phase: ask the store a last
 	 * time, be patient once more if this JVM is slow, and then end the wait without an
-	 * answer.
+	 * answer. A blocked thread calls this itself. For other callers, the timer does.
 	 */
-	private void enterNextPhase(Waiter waiter) {
+	private void beginNextPhase(Waiter waiter) {
 		long now = this.clock.nanoTime();
+		long responseTimeout = this.settings.responseTimeout().toNanos();
 		switch (waiter.phase()) {
 			case WAIT_TIME -> {
-				long timeoutStart = this.queues.askLastTime(waiter);
-				long left = timeoutStart + this.responseTimeout - now;
-				waiter.enter(Phase.LAST_ANSWER, now + Math.max(left, 0));
+				long timeoutStart = askLastTime(waiter);
+				long left = timeoutStart + responseTimeout - now;
+				waiter.beginPhase(Phase.LAST_ANSWER, now + Math.max(left, 0));
 			}
 			case LAST_ANSWER -> {
 				if (now - waiter.phaseEnd() >= STALL) {
-					waiter.enter(Phase.LATE_ANSWER, now + this.responseTimeout);
+					waiter.beginPhase(Phase.LATE_ANSWER, now + responseTimeout);
 				}
 				else {
-					this.queues.endOverdue(waiter);
+					endOverdue(waiter);
 				}
 			}
-			case LATE_ANSWER -> this.queues.endOverdue(waiter);
+			case LATE_ANSWER -> endOverdue(waiter);
+		}
+	}
+
+	/**
+	 * Ask the store a last time on behalf of a waiter whose wait time is over. The waiter
+	 * ends at once if a thread of this JVM holds the lock, or if the latest answer is
+	 * fresh. Otherwise it ends when the next answer {@link #questionEnded arrives}, or by
+	 * {@link #endOverdue} if there is none in time.
+	 * @return when the response time-out began: with the last question, or with the wait
+	 * if the store gives no usable answers
+	 */
+	private long askLastTime(Waiter waiter) {
+		long now = this.clock.nanoTime();
+		Contender contender = this.queues.contender(waiter.queueKey());
+		waiter.lastAsked(contender);
+		if (contender == null || isHeldHere(waiter, now)) {
+			endOverdue(waiter);
+			return now;
+		}
+		if (contender.failure() != null) {
+			if (isEndedByAnswer(waiter, contender, now)) {
+				endOverdue(waiter);
+			}
+			// The contender asks again until the response time-out is over
+			return waiter.startedAt();
+		}
+		contender.awaitedByOverdueWaiter();
+		if (contender.isAnswered() && contender.isAnsweredSince(now - FRESH)) {
+			endOverdue(waiter);
+		}
+		else if (contender.isAnswered()) {
+			this.contenders.ask(contender);
+		}
+		return contender.askedAt(now);
+	}
+
+	private boolean isHeldHere(Waiter waiter, long now) {
+		HeldLease lease = this.queues.lease(waiter.queueKey());
+		return lease != null && lease.isHeld(now);
+	}
+
+	/**
+	 * End a waiter whose wait time is over, without a lease. The latest answer of the
+	 * store decides whether the lock is busy or the store unavailable. A fresh answer
+	 * also ends all other waiters of the queue whose wait time is over.
+	 * <p>
+	 * Does nothing if the waiter has ended.
+	 */
+	private void endOverdue(Waiter waiter) {
+		long now = this.clock.nanoTime();
+		record Overdue(List<Waiter> waiters, @Nullable Contender contender) {
+		}
+		Overdue overdue = this.queues.takeOut(waiter.queueKey(), (queue) -> {
+			Contender contender = queue.contender();
+			boolean answered = contender != null && contender.failure() == null
+					&& contender.isAnsweredSince(now - FRESH);
+			if (answered) {
+				return new Overdue(queue.claimAll((each) -> each.equals(waiter) || each.isOverdue(now)), contender);
+			}
+			queue.remove(waiter);
+			return new Overdue(waiter.claim() ? List.of(waiter) : List.of(), contender);
+		});
+		overdue.waiters().forEach((each) -> endWithoutLease(each, overdue.contender(), now));
+	}
+
+	/**
+	 * Decide why a claimed waiter gets no lease: the lock is busy if a thread of this JVM
+	 * holds it, or has held it since the last question. Otherwise the latest answer of
+	 * the store decides.
+	 * @param current the contender of the queue, or null. Its answer, if there is one, is
+	 * newer than that of an earlier contender
+	 */
+	private void endWithoutLease(Waiter waiter, @Nullable Contender current, long now) {
+		boolean answered = current != null && current.isAnswered();
+		Contender contender = (answered || waiter.lastAsked() == null) ? current : waiter.lastAsked();
+		HeldLease lease = this.queues.lease(waiter.queueKey());
+		boolean heldHere = lease != null && lease.isHeld(now);
+		// An answer that arrives now may have taken the contender out of the queue
+		if (contender != null && !heldHere && (contender.equals(current) || !contender.isWon())) {
+			endWithLatestAnswer(waiter, contender);
+		}
+		else {
+			waiter.endBusy((lease != null) ? lease.seen(now) : null);
+		}
+	}
+
+	/**
+	 * Wake a claimed waiter without a lease: the store has said that the lock is busy, or
+	 * has given no usable answer.
+	 */
+	private void endWithLatestAnswer(Waiter waiter, Contender contender) {
+		LockStoreUnavailableException failure = contender.failure();
+		if (failure != null || !contender.isAnsweredSince(this.clock.nanoTime() - RECENT)) {
+			LockStoreUnavailableException unavailable = unavailable(waiter, failure);
+			if (failure == null) {
+				this.health.failed(unavailable);
+			}
+			this.health.callerFailed(unavailable);
+			waiter.heldBy(contender.holder());
+			waiter.fail(unavailable);
+		}
+		else {
+			waiter.endBusy(contender.holder());
+		}
+	}
+
+	private LockStoreUnavailableException unavailable(Waiter waiter, @Nullable Throwable cause) {
+		long waited = Duration.ofNanos(this.clock.nanoTime() - waiter.startedAt()).toMillis();
+		if (cause instanceof LockNotReplicatedException) {
+			return new LockNotReplicatedException(
+					"Lock '%s' was not acquired within %d ms: %s. ".formatted(waiter.key(), waited, cause.getMessage())
+							+ "Check that the replicas are there and keep up.",
+					cause);
+		}
+		return new LockStoreUnavailableException(
+				"Lock '%s' was not acquired: the store gave no usable answer within %d ms%s. ".formatted(waiter.key(),
+						waited, (cause != null) ? " (" + cause.getMessage() + ")" : "")
+						+ "Check that it is reachable and not overloaded.",
+				cause);
+	}
+
+	// The wait is cut short
+
+	/**
+	 * End a waiter with an error, even if its wait time is not over.
+	 * @return false if it has ended already
+	 */
+	private boolean cancel(Waiter waiter, LockException reason) {
+		if (!waiter.claim()) {
+			return false;
+		}
+		this.queues.takeOut(waiter.queueKey(), (queue) -> {
+			queue.remove(waiter);
+			return waiter;
+		});
+		waiter.fail(reason);
+		return true;
+	}
+
+	/**
+	 * Release the lease that an interrupted waiter may have been granted meanwhile.
+	 */
+	private void discard(Waiter waiter) {
+		try {
+			HeldLease lease = join(waiter);
+			if (lease != null) {
+				this.leases.discard(lease);
+			}
+		}
+		catch (LockException ex) {
+			logger.debug(
+					"An interrupted waiter for lock '%s' had failed".formatted(LockException.printable(waiter.key())),
+					ex);
+		}
+	}
+
+	/**
+	 * End all waits because the engine stops.
+	 */
+	void close() {
+		this.queues.close().forEach((waiter) -> waiter.fail(new LockClosedException(waiter.key())));
+	}
+
+	// The caller learns the outcome
+
+	private <T> void complete(WaitingFuture<T> future, Waiter waiter) {
+		try {
+			HeldLease lease = outcome(waiter);
+			LeaseHandle handle = (lease != null) ? LeaseHandle.detached(lease, this.leases) : null;
+			if (!future.succeed(handle, waiter) && handle != null) {
+				handle.discardAsync();
+			}
+		}
+		catch (RuntimeException ex) {
+			future.fail(ex);
 		}
 	}
 
@@ -198,7 +543,7 @@ final class Waits {
 			return null;
 		}
 		if (waiter.thread() != null) {
-			this.threadLeases.add(lease);
+			this.leases.attach(lease);
 		}
 		this.listeners.acquired(waiter, lease);
 		return lease;
@@ -211,161 +556,6 @@ final class Waits {
 		catch (CompletionException ex) {
 			throw (LockException) StoreCalls.unwrap(ex);
 		}
-	}
-
-	/**
-	 * Release the lease that an interrupted waiter may have been granted meanwhile.
-	 */
-	private void discard(Waiter waiter) {
-		try {
-			HeldLease lease = join(waiter);
-			if (lease != null) {
-				this.leases.discard(lease);
-			}
-		}
-		catch (LockException ex) {
-			logger.debug(
-					"An interrupted waiter for lock '%s' had failed".formatted(LockException.printable(waiter.key())),
-					ex);
-		}
-	}
-
-	/**
-	 * Wait without blocking a thread.
-	 * @param future completes when the wait ends. If the caller completes it first, the
-	 * wait is cancelled
-	 */
-	<T> void awaitAsync(LockSpec spec, WaitingFuture<T> future) {
-		Waiter waiter = create(spec, null);
-		this.listeners.acquiring(waiter);
-		queueUp(waiter);
-		if (waiter.hasEnded()) {
-			complete(future, waiter);
-			return;
-		}
-		future.whenAbandoned(() -> this.queues.cancel(waiter, future.hasLease()
-				? new LockAlreadyHeldException(waiter.key()) : new LockInterruptedException(waiter.key())));
-		waiter.whenEnded(() -> {
-			cancelPhaseEnd(future);
-			this.completions.execute(() -> complete(future, waiter));
-		});
-		if (waiter.isOverdue(this.clock.nanoTime())) {
-			enterNextPhase(waiter);
-		}
-		planPhaseEnd(waiter, future);
-	}
-
-	/**
-	 * Let the timer enter the next phase of a wait that blocks no thread.
-	 */
-	private void planPhaseEnd(Waiter waiter, WaitingFuture<?> future) {
-		if (!waiter.isClaimed()) {
-			future.phaseEnd = this.deadlines.add(waiter.phaseEnd(), () -> {
-				if (!waiter.isClaimed()) {
-					enterNextPhase(waiter);
-					planPhaseEnd(waiter, future);
-				}
-			});
-			if (waiter.isClaimed()) {
-				cancelPhaseEnd(future);
-			}
-		}
-	}
-
-	private void cancelPhaseEnd(WaitingFuture<?> future) {
-		Deadline planned = future.phaseEnd;
-		if (planned != null) {
-			this.deadlines.remove(planned);
-		}
-	}
-
-	private <T> void complete(WaitingFuture<T> future, Waiter waiter) {
-		try {
-			HeldLease lease = outcome(waiter);
-			LeaseHandle handle = (lease != null) ? LeaseHandle.detached(lease, this.leases) : null;
-			if (!future.end(handle, waiter) && handle != null) {
-				handle.discardAsync();
-			}
-		}
-		catch (RuntimeException ex) {
-			future.fail(ex);
-		}
-	}
-
-	/**
-	 * The future of a caller that does not block. If the caller completes or cancels it,
-	 * the wait is cancelled, and a lease that was granted meanwhile is released.
-	 *
-	 * @param <T> the result for the caller
-	 */
-	static final class WaitingFuture<T> extends CompletableFuture<T> {
-
-		private final BiFunction<@Nullable LockLease, Waiter, T> result;
-
-		private volatile @Nullable Runnable abandoned;
-
-		private volatile @Nullable Deadline phaseEnd;
-
-		/**
-		 * Create a future.
-		 * @param result makes the result from the lease, which is null if the lock is
-		 * busy
-		 */
-		WaitingFuture(BiFunction<@Nullable LockLease, Waiter, T> result) {
-			this.result = result;
-		}
-
-		private void whenAbandoned(Runnable action) {
-			this.abandoned = action;
-			if (isDone()) {
-				action.run();
-			}
-		}
-
-		/**
-		 * Return whether the caller has completed this with a lease that it got from
-		 * elsewhere.
-		 */
-		private boolean hasLease() {
-			return !isCompletedExceptionally() && join() instanceof LockLease;
-		}
-
-		private boolean end(@Nullable LockLease lease, Waiter waiter) {
-			this.abandoned = null;
-			return super.complete(this.result.apply(lease, waiter));
-		}
-
-		/**
-		 * End with a failure.
-		 */
-		void fail(RuntimeException failure) {
-			this.abandoned = null;
-			super.completeExceptionally(failure);
-		}
-
-		@Override
-		public boolean cancel(boolean mayInterruptIfRunning) {
-			return super.cancel(mayInterruptIfRunning) && abandon();
-		}
-
-		@Override
-		public boolean complete(T value) {
-			return super.complete(value) && abandon();
-		}
-
-		@Override
-		public boolean completeExceptionally(Throwable failure) {
-			return super.completeExceptionally(failure) && abandon();
-		}
-
-		private boolean abandon() {
-			Runnable action = this.abandoned;
-			if (action != null) {
-				action.run();
-			}
-			return true;
-		}
-
 	}
 
 }

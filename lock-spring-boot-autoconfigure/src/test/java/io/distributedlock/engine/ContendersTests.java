@@ -31,16 +31,16 @@ class ContendersTests {
 
 	private final Warnings warnings = new Warnings(this.timer);
 
-	private final LockListeners listeners = new LockListeners(List.of(), System::nanoTime, this.warnings);
+	private final LockListeners listeners = new LockListeners(List.of(), new LockClock(), this.warnings);
 
-	private final StoreHealth health = new StoreHealth(this.timer, System::nanoTime, this.listeners,
+	private final StoreHealth health = new StoreHealth(this.timer, new LockClock(), this.listeners,
 			() -> CompletableFuture.completedStage(null), 1_000_000_000L);
 
 	private final Contenders contenders = new Contenders(this.store,
-			new BackgroundReleases(this.store, this.timer, System::nanoTime, this.health, this.warnings), this.timer,
-			new LockClock(System::nanoTime), new OwnerTokens("test"), this.health, new IgnoringListener());
+			new BackgroundReleases(this.store, this.timer, new LockClock(), this.health, this.warnings), this.timer,
+			new LockClock(), new OwnerTokens("test"), this.health, IgnoringListener::new);
 
-	private final QueueKey queueKey = QueueKey.shared(LockSpec.of("k"), LockSettings.defaults());
+	private final QueueKey queueKey = QueueKey.of(LockSpec.of("k"), LockSettings.defaults());
 
 	@AfterEach
 	void stop() {
@@ -111,7 +111,8 @@ class ContendersTests {
 	private static final class IgnoringListener implements Contenders.Listener {
 
 		@Override
-		public void granted(Contender contender) {
+		public boolean granted(Contender contender) {
+			return true;
 		}
 
 		@Override
@@ -123,11 +124,7 @@ class ContendersTests {
 		}
 
 		@Override
-		public void verify(String owner, String reason) {
-		}
-
-		@Override
-		public boolean isInUse(Contender contender) {
+		public boolean answeredAfterGrant(Contender contender, boolean busy) {
 			return false;
 		}
 

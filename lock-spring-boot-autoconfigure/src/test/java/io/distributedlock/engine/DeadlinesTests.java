@@ -21,7 +21,7 @@ class DeadlinesTests {
 
 	private final LockTimer timer = new LockTimer();
 
-	private final Deadlines deadlines = new Deadlines(this.timer, System::nanoTime);
+	private final Deadlines deadlines = new Deadlines(this.timer, new LockClock());
 
 	private final List<String> done = Collections.synchronizedList(new ArrayList<>());
 

@@ -51,7 +51,7 @@ class HandOverTests {
 
 	private final LockTemplate template = new LockTemplate(this.store, new LockSettings("test", TTL,
 			Duration.ofSeconds(10), true, ReleaseMode.SYNC, Duration.ofMillis(30), Duration.ofMillis(300), 3),
-			List.of(), this.clock);
+			List.of(), this.clock.forEngine());
 
 	private final LockSpec spec = LockSpec.of("k");
 

@@ -117,14 +117,14 @@ class HeldLeaseTests {
 			throw new StackOverflowError("deep");
 		});
 		this.lease.react(hold, () -> reactions.add("last"));
-		assertThat(this.lease.lose()).isTrue();
+		assertThat(this.lease.markLost()).isTrue();
 		this.lease.reactToLoss();
 		assertThat(reactions).containsExactly("last");
 	}
 
 	private static HeldLease lease(Duration ttl) {
 		LockSpec spec = LockSpec.of("k").withTtl(ttl).withRenew(true);
-		QueueKey queueKey = QueueKey.shared(spec, LockSettings.defaults());
+		QueueKey queueKey = QueueKey.of(spec, LockSettings.defaults());
 		Waiter waiter = new Waiter(queueKey, spec, Thread.currentThread(), 0, 0);
 		return new HeldLease(waiter, new LeaseRequest("k", "owner", ttl), new Grant(1, 0, HandOver.NONE), 0);
 	}

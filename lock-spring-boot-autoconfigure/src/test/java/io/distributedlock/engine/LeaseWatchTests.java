@@ -2,7 +2,8 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.engine.ControlledStore.Fate;
@@ -24,34 +25,36 @@ class LeaseWatchTests {
 
 	private final ControlledStore store = new ControlledStore();
 
-	private final LockTimer timer = new LockTimer();
+	private final Queue<LockHold> holds = new ConcurrentLinkedQueue<>();
 
-	private final Warnings warnings = new Warnings(this.timer);
+	private final LockListener listener = new LockListener() {
 
-	private final LockListeners listeners = new LockListeners(List.of(), System::nanoTime, this.warnings);
+		@Override
+		public void acquired(LockAttempt attempt, LockHold hold, Duration waited) {
+			LeaseWatchTests.this.holds.add(hold);
+		}
 
-	private final StoreHealth health = new StoreHealth(this.timer, System::nanoTime, this.listeners,
-			() -> CompletableFuture.completedStage(null), 0L);
+	};
 
-	private final LocalQueues queues = new LocalQueues(this.store, LockSettings.defaults(),
-			new BackgroundReleases(this.store, this.timer, System::nanoTime, this.health, this.warnings), this.timer,
-			new LockClock(System::nanoTime), new OwnerTokens("test"), this.listeners, this.health, this.warnings);
+	private final LockTemplate locks = new LockTemplate(this.store, new LockSettings("test", Duration.ofSeconds(30),
+			Duration.ofSeconds(20), true, ReleaseMode.SYNC, Duration.ofNanos(1), Duration.ofSeconds(1), 32),
+			List.of(this.listener));
 
 	@AfterEach
 	void stop() {
-		this.timer.stop();
+		this.locks.stop();
 	}
 
 	@Test
 	void errorAfterALossDoesNotStopTheRenewalOfOtherLeases(CapturedOutput output) {
-		LockSpec brief = LockSpec.of("brief").withTtl(Duration.ofMillis(100)).withRenew(false);
+		LockSpec brief = LockSpec.of("brief").withTtl(Duration.ofMillis(700)).withRenew(false);
 		hold(brief);
-		HeldLease renewed = hold(LockSpec.of("renewed").withTtl(Duration.ofMillis(1500)).withRenew(true));
+		hold(LockSpec.of("renewed").withTtl(Duration.ofMillis(4500)).withRenew(true));
 		this.store.acquire = Fate.CRASH;
-		queueUp(brief);
+		this.locks.acquireAsync(brief);
 		Awaitility.await().until(() -> !this.store.renewals.isEmpty());
 		assertThat(this.store.renewals.element()).extracting(LeaseRequest::key).containsExactly("renewed");
-		assertThat(this.queues.leases()).containsExactly(renewed);
+		assertThat(this.locks.activity(10).holds()).extracting(LockActivity.Hold::key).containsExactly("renewed");
 		assertThat(output).contains("Could not handle the loss of lock 'brief'").contains("no thread for the call");
 	}
 
@@ -70,20 +73,16 @@ class LeaseWatchTests {
 		this.store.unsureOfRenewal = true;
 		hold(LockSpec.of("k").withTtl(Duration.ofMillis(900)).withRenew(true));
 		Awaitility.await()
-			.untilAsserted(() -> assertThat(this.health.failure()).hasMessageContaining("cannot tell who holds them"));
+			.untilAsserted(() -> assertThat(this.locks.activity(0).outage())
+				.hasMessageContaining("cannot tell who holds them"));
 		assertThat(output).contains("LeaseWatch")
 			.contains(
 					"Could not renew 1 lock(s), trying again until they run out: The store cannot tell who holds them");
 	}
 
 	private HeldLease hold(LockSpec spec) {
-		return queueUp(spec).join();
-	}
-
-	private Waiter queueUp(LockSpec spec) {
-		Waiter waiter = new Waiter(QueueKey.shared(spec, LockSettings.defaults()), spec, null, System.nanoTime(), 0);
-		this.queues.queueUp(waiter);
-		return waiter;
+		this.locks.acquire(spec).detach();
+		return (HeldLease) this.holds.remove();
 	}
 
 }

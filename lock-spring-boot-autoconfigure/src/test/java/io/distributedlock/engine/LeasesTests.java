@@ -54,7 +54,7 @@ class LeasesTests {
 
 	private final LockTemplate template = new LockTemplate(this.store, new LockSettings("test", Duration.ofSeconds(10),
 			Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofMillis(30), Duration.ofMillis(100), 32),
-			List.of(), this.clock);
+			List.of(), this.clock.forEngine());
 
 	private final LockSpec spec = LockSpec.of("k").withTtl(TTL);
 

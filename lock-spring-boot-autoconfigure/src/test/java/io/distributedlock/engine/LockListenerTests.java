@@ -46,7 +46,7 @@ class LockListenerTests {
 	private final StoppableClock clock = new StoppableClock();
 
 	private final LockTemplate template = new LockTemplate(this.store, LockSettings.defaults(), List.of(this.listener),
-			this.clock);
+			this.clock.forEngine());
 
 	private final ExecutorService threads = Executors.newCachedThreadPool();
 

@@ -6,7 +6,7 @@ import java.time.Duration;
  * The clocks of a machine that can be suspended and of a JVM that can stand still. The
  * store has clocks of its own.
  */
-final class StoppableClock implements MonotonicClock {
+final class StoppableClock {
 
 	/**
 	 * The delay of the monotonic clock.
@@ -21,13 +21,15 @@ final class StoppableClock implements MonotonicClock {
 
 	private long suspendedAtDay;
 
-	@Override
-	public synchronized long nanoTime() {
+	LockClock forEngine() {
+		return new LockClock(this::nanoTime, this::currentTimeMillis);
+	}
+
+	synchronized long nanoTime() {
 		return (this.suspended) ? this.suspendedAt : System.nanoTime() - this.behind;
 	}
 
-	@Override
-	public synchronized long currentTimeMillis() {
+	synchronized long currentTimeMillis() {
 		return (this.suspended) ? this.suspendedAtDay : System.currentTimeMillis() + this.dayOffset;
 	}
 

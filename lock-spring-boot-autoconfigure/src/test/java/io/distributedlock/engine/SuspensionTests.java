@@ -48,7 +48,8 @@ class SuspensionTests {
 
 	private final StoppableClock clock = new StoppableClock();
 
-	private final LockTemplate template = new LockTemplate(this.store, LockSettings.defaults(), List.of(), this.clock);
+	private final LockTemplate template = new LockTemplate(this.store, LockSettings.defaults(), List.of(),
+			this.clock.forEngine());
 
 	private final LockSpec spec = LockSpec.of("k").withTtl(Duration.ofMillis(600));
 

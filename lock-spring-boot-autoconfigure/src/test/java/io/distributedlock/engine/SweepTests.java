@@ -7,6 +7,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
 
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
@@ -22,7 +23,7 @@ class SweepTests {
 
 	private final Semaphore runs = new Semaphore(0);
 
-	private final Sweep sweep = new Sweep(this.timer, System::nanoTime, this.runs::release);
+	private final Sweep sweep = new Sweep(this.timer, new LockClock(), this.runs::release);
 
 	@AfterEach
 	void stop() {
@@ -57,8 +58,9 @@ class SweepTests {
 			timerThread.set(Thread.currentThread());
 			await(timerIsFree);
 		}, 0);
-		AtomicReference<MonotonicClock> clock = new AtomicReference<>(() -> 2);
-		Sweep replaced = new Sweep(this.timer, () -> clock.get().nanoTime(), this.runs::release);
+		AtomicReference<LongSupplier> clock = new AtomicReference<>(() -> 2);
+		Sweep replaced = new Sweep(this.timer, new LockClock(() -> clock.get().getAsLong(), () -> 0),
+				this.runs::release);
 		replaced.by(2);
 		clock.set(() -> {
 			timerIsFree.countDown();
@@ -96,7 +98,7 @@ class SweepTests {
 	@Test
 	void failedRunDoesNotStopTheSweep() {
 		AtomicInteger count = new AtomicInteger();
-		Sweep failing = new Sweep(this.timer, System::nanoTime, () -> {
+		Sweep failing = new Sweep(this.timer, new LockClock(), () -> {
 			count.incrementAndGet();
 			throw new IllegalStateException("run");
 		});

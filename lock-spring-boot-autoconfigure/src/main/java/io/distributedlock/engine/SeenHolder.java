@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * not known
  * @param seenAt when it was seen
  */
-record Holder(String owner, @Nullable Duration heldFor, long seenAt) {
+record SeenHolder(String owner, @Nullable Duration heldFor, long seenAt) {
 
 	/**
 	 * Describe the holder to a caller. Returns null if the owner token is not one of this

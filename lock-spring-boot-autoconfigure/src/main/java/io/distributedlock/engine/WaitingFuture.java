@@ -1,0 +1,94 @@
+package io.distributedlock.engine;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+
+import io.distributedlock.LockLease;
+import io.distributedlock.engine.Deadlines.Deadline;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The future of a caller that does not block. If the caller completes or cancels it, the
+ * wait is cancelled, and a lease that was granted meanwhile is released.
+ *
+ * @param <T> the result for the caller
+ */
+final class WaitingFuture<T> extends CompletableFuture<T> {
+
+	private final BiFunction<@Nullable LockLease, Waiter, T> result;
+
+	private volatile @Nullable Runnable abandoned;
+
+	private volatile @Nullable Deadline phaseEnd;
+
+	/**
+	 * Create a future.
+	 * @param result makes the result from the lease, which is null if the lock is busy
+	 */
+	WaitingFuture(BiFunction<@Nullable LockLease, Waiter, T> result) {
+		this.result = result;
+	}
+
+	/**
+	 * Return the deadline at which the timer moves the wait on to its next phase.
+	 */
+	@Nullable Deadline phaseEnd() {
+		return this.phaseEnd;
+	}
+
+	void setPhaseEnd(Deadline deadline) {
+		this.phaseEnd = deadline;
+	}
+
+	void whenAbandoned(Runnable action) {
+		this.abandoned = action;
+		if (isDone()) {
+			action.run();
+		}
+	}
+
+	/**
+	 * Return whether the caller has completed this with a lease that it got from
+	 * elsewhere.
+	 */
+	boolean hasLease() {
+		return !isCompletedExceptionally() && join() instanceof LockLease;
+	}
+
+	boolean succeed(@Nullable LockLease lease, Waiter waiter) {
+		this.abandoned = null;
+		return super.complete(this.result.apply(lease, waiter));
+	}
+
+	/**
+	 * End with a failure.
+	 */
+	void fail(RuntimeException failure) {
+		this.abandoned = null;
+		super.completeExceptionally(failure);
+	}
+
+	@Override
+	public boolean cancel(boolean mayInterruptIfRunning) {
+		return super.cancel(mayInterruptIfRunning) && abandon();
+	}
+
+	@Override
+	public boolean complete(T value) {
+		return super.complete(value) && abandon();
+	}
+
+	@Override
+	public boolean completeExceptionally(Throwable failure) {
+		return super.completeExceptionally(failure) && abandon();
+	}
+
+	private boolean abandon() {
+		Runnable action = this.abandoned;
+		if (action != null) {
+			action.run();
+		}
+		return true;
+	}
+
+}
