@@ -90,18 +90,20 @@
 		<argLine />
 		<chaos.duration>8s</chaos.duration>
 		<chaos.seed>1</chaos.seed>
-		<failsafe.excluded-groups>faults | full | models | soak</failsafe.excluded-groups>
+		<failsafe.excluded-groups>faults | (full &amp; !representative) | models | soak</failsafe.excluded-groups>
 		<jacoco.line.floor>0.00</jacoco.line.floor>
 		<javac.lint>-Xlint:all,-classfile,-processing,-serial,-try</javac.lint>
+		<!-- Tests provoke thousands of warnings, which would hide a failure on the console -->
+		<maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
 		<nullaway.jspecify-mode>false</nullaway.jspecify-mode>
 		<release.dry-run>true</release.dry-run>
 		<spring-boot.aot.skip>true</spring-boot.aot.skip>
 		<spring-boot.run.skip>true</spring-boot.run.skip>
 		<!-- Test processes at a time. Some tests wait while others compute -->
 		<test.forks>4</test.forks>
-		<unit-test.forks>3</unit-test.forks>
+		<unit-test.forks>1</unit-test.forks>
 		<!-- Tests are short: they would spend more time on optimizing code than they gain -->
-		<test.jvm>-XX:+EnableDynamicAgentLoading -XX:TieredStopAtLevel=1 -XX:+UseSerialGC</test.jvm>
+		<test.jvm>-XX:+EnableDynamicAgentLoading -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MetaspaceSize=256m</test.jvm>
 	</properties>
 
 	<dependencyManagement>
@@ -262,7 +264,8 @@
 					<configuration>
 						<argLine>@{argLine} ${test.jvm}</argLine>
 						<forkCount>${test.forks}</forkCount>
-						<runOrder>alphabetical</runOrder>
+						<!-- The longest classes come last in the alphabet -->
+						<runOrder>reversealphabetical</runOrder>
 						<classesDirectory>${project.build.outputDirectory}</classesDirectory>
 						<excludedGroups>${failsafe.excluded-groups}</excludedGroups>
 						<includes>
@@ -567,6 +570,7 @@
 			</activation>
 			<properties>
 				<kotlin.compiler.incremental>true</kotlin.compiler.incremental>
+				<maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
 				<mdep.skip>true</mdep.skip>
 				<skipITs>true</skipITs>
 				<spring-boot.repackage.skip>true</spring-boot.repackage.skip>

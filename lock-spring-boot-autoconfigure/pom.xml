@@ -15,6 +15,7 @@
 
 	<properties>
 		<jacoco.line.floor>0.93</jacoco.line.floor>
+		<unit-test.forks>3</unit-test.forks>
 	</properties>
 
 	<dependencies>

@@ -15,6 +15,7 @@ import io.distributedlock.autoconfigure.LockHealthContributorAutoConfiguration;
 import io.distributedlock.testsupport.FaultProxy;
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -38,6 +39,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Timeout(60)
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
 class LockHealthIntegrationTests {
 
 	private final ApplicationContextRunner contextRunner = new ApplicationContextRunner()
@@ -45,6 +47,7 @@ class LockHealthIntegrationTests {
 				DistributedLockAutoConfiguration.class, LockHealthContributorAutoConfiguration.class));
 
 	@Test
+	@Tag("representative")
 	void redisIsUpAndAHealthCheckLeavesNoLockBehind() {
 		withRedis((context, redis) -> {
 			health(context);
@@ -137,6 +140,7 @@ class LockHealthIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void redisThatMayEvictLocksIsUpWithAWarning() {
 		withRedis((context, redis) -> {
 			redis.cli("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
@@ -167,6 +171,7 @@ class LockHealthIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void quorumIsUpUntilTooManyNodesAreMissing() {
 		List<RedisServerProcess> nodes = new ArrayList<>();
 		try {

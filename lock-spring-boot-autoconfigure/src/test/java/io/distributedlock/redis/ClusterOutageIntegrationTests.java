@@ -25,6 +25,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,6 +39,7 @@ import static org.mockito.Mockito.mock;
  * Tests for a Cluster in which one master cannot be reached.
  */
 @Timeout(60)
+@Tag("full")
 class ClusterOutageIntegrationTests {
 
 	private static final Duration TTL = Duration.ofSeconds(3);
@@ -103,6 +105,7 @@ class ClusterOutageIntegrationTests {
 	 */
 	@ParameterizedTest
 	@EnumSource(value = NetworkFault.class, names = { "CUT", "PARTITIONED" })
+	@Tag("representative")
 	void renewalsOnOtherMastersAreConfirmed(NetworkFault fault) throws Exception {
 		fault.inject(network);
 		assertThat(get(this.store.renew(List.of(unreachable, healthy)))).containsExactly(RenewReply.UNKNOWN,

@@ -43,6 +43,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * used.
  */
 @Timeout(90)
+@Tag("full")
 class ClusterReshardingIntegrationTests {
 
 	private static final String LOCK = "lock:{k}";
@@ -128,7 +129,6 @@ class ClusterReshardingIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void readersKeepTheirLockWhileItsSlotMoves() {
 		LockSpec shared = SPEC.withMode(LockMode.SHARED);
 		List<LockLease> readers = List.of(this.here.acquireAsync(shared).join(), this.there.acquireAsync(shared).join(),
@@ -148,6 +148,7 @@ class ClusterReshardingIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void lockIsHandedOverToSeveralHoldersWhileItsSlotMoves() {
 		LockSpec two = PATIENT.withPermits(2);
 		LockLease exclusive = this.here.acquire(SPEC);
@@ -175,7 +176,6 @@ class ClusterReshardingIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { LOCK, LOCK + ":holders" })
-	@Tag("full")
 	void sharedLockIsFreeWhenAllHoldersHaveReleasedItAtOnceWhileItsSlotMoved(String moved) {
 		LockSpec shared = SPEC.withMode(LockMode.SHARED).withTtl(Duration.ofSeconds(30));
 		List<LockLease> readers = List.of(this.here.acquireAsync(shared).join(), this.here.acquireAsync(shared).join(),
@@ -191,7 +191,6 @@ class ClusterReshardingIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void readersLoseALockThatIsTakenFromThemWhileItsSlotMoves() {
 		LockStore store = this.here.store();
 		List<LeaseRequest> readers = Stream.of("a~", "b~", "c~")
@@ -208,7 +207,6 @@ class ClusterReshardingIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void deadHolderOfAPermitLosesItWhileTheSlotMoves() {
 		LockSpec two = SPEC.withPermits(2);
 		LockLease living = this.here.acquireAsync(two).join();

@@ -4,9 +4,7 @@ import io.distributedlock.contract.AbstractSharedLockStoreContract;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.testsupport.RedisClusterProcess;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.Tag;
 
-@Tag("full")
 class ClusterSharedLockStoreContractIntegrationTests extends AbstractSharedLockStoreContract {
 
 	@AutoClose

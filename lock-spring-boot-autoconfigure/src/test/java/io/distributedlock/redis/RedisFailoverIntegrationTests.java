@@ -17,6 +17,7 @@ import io.distributedlock.testsupport.RespException;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -33,6 +34,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * configuration.
  */
 @Timeout(60)
+@Tag("full")
 class RedisFailoverIntegrationTests {
 
 	private static final Duration FAILOVER_TIMEOUT = Duration.ofSeconds(20);
@@ -103,6 +105,7 @@ class RedisFailoverIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void connectionFindsTheNewMasterAmongStaticNodes() {
 		TestStores stores = new TestStores();
 		try (ReplicatedRedis redis = ReplicatedRedis.start()) {

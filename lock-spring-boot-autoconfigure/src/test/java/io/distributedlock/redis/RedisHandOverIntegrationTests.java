@@ -29,6 +29,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -41,6 +42,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @RedisServerTest
 @Timeout(180)
+@Tag("full")
 class RedisHandOverIntegrationTests {
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(20);
@@ -116,6 +118,7 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void releaseWakesExactlyOneWaiter() throws Exception {
 		makeReadyToQueue();
 		LockSpec fair = SPEC.withFair(true);
@@ -136,6 +139,7 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void grantMissedByABrokenSubscriptionIsFoundAfterTheReconnection() throws Exception {
 		makeReadyToQueue();
 		LockLease held = this.there.acquire(SPEC);
@@ -147,6 +151,7 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void waitersSurviveTheLossOfScriptsAndOfTheQueue() throws Exception {
 		makeReadyToQueue();
 		LockSpec brief = SPEC.withTtl(Duration.ofMillis(900));
@@ -276,6 +281,7 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void forgedMessagesNeitherGrantNorEndALock() throws Exception {
 		makeReadyToQueue();
 		LockLease held = this.there.acquire(SPEC);
@@ -377,6 +383,7 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void waitersOfAllKindsLeaveNothingInRedis() throws Exception {
 		List<Future<?>> all = new ArrayList<>();
 		for (int i = 0; i < 12; i++) {

@@ -26,6 +26,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -45,6 +46,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Timeout(60)
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
 class RedisOutageIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k").withWaitTime(Duration.ZERO);
@@ -140,6 +142,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void acquisitionWithALostReplyIsUndoneLongBeforeItsTimeToLiveEnds() {
 		this.proxy.dropReplyWhen(FaultProxy.nth(1, ACQUISITION));
 		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> this.template.acquire(SPEC));
@@ -148,6 +151,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void acquisitionContinuesWithTheSameOwnerAfterABrokenConnection() {
 		this.proxy.cutReplyWhen(FaultProxy.nth(1, ACQUISITION));
 		LockLease lease = this.template.acquire(PATIENT);
@@ -159,6 +163,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void releaseWithALostReplyFreesTheLock() {
 		LockLease lease = this.template.acquire(PATIENT);
 		this.proxy.dropReplyWhen(FaultProxy.nth(1, RELEASE));
@@ -172,6 +177,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void lostReleaseIsRepeated() {
 		LockLease lease = this.template.acquire(PATIENT);
 		this.proxy.cutWhen(FaultProxy.nth(1, RELEASE));
@@ -194,6 +200,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void waiterSurvivesARestartOfRedis() {
 		this.redis.cli("SET", "lock:{k}", "x", "PX", "20000");
 		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(PATIENT));
@@ -233,6 +240,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void locksWorkAfterAStartWithoutRedis() {
 		this.redis.kill();
 		RedisLockTemplate late = new RedisLockTemplate(
@@ -266,6 +274,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void silentConnectionIsReplaced() {
 		LockSpec veryPatient = SPEC.withWaitTime(Duration.ofSeconds(30));
 		LockLease lease = this.template.acquire(PATIENT.withTtl(Duration.ofMinutes(1)));
@@ -296,6 +305,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void newPasswordIsUsedAfterAReconnection() {
 		this.redis.cli("ACL", "SETUSER", "locks", "on", ">first", "~*", "&*", "+@all");
 		RedisStandaloneConfiguration application = new RedisStandaloneConfiguration(this.proxy.host(),

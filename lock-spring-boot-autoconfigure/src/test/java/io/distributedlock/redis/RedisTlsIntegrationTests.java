@@ -13,6 +13,7 @@ import io.distributedlock.testsupport.SharedRedis;
 import io.distributedlock.testsupport.TlsProxy;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -30,6 +31,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @RedisServerTest
 @Timeout(60)
+@Tag("full")
 class RedisTlsIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k").withWaitTime(Duration.ofSeconds(2));
@@ -57,6 +59,7 @@ class RedisTlsIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void sslBundleOfTheApplicationIsUsed() {
 		this.application.withPropertyValues("spring.data.redis.ssl.bundle=redis")
 			.withPropertyValues(bundle("keystore"))

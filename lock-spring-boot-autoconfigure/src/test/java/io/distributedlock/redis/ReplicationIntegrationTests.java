@@ -33,6 +33,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -47,6 +48,7 @@ import static org.mockito.Mockito.mock;
  * Tests for locks on replicas, and after a replica has taken over.
  */
 @Timeout(60)
+@Tag("full")
 class ReplicationIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k").withTtl(Duration.ofSeconds(20)).withWaitTime(Duration.ZERO);
@@ -95,6 +97,7 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void replicaHasEveryLockThatWasGranted() {
 		this.redis.master().resetStats();
 		for (int i = 0; i < 50; i++) {
@@ -106,6 +109,7 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void replicaHasEveryHolderOfASharedLock() {
 		LockSpec shared = SPEC.withMode(LockMode.SHARED);
 		List<LockLease> leases = new ArrayList<>();
@@ -118,6 +122,7 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void lockIsReleasedWithoutReplicasAndGrantedWhenTheyAreBack() {
 		this.guarded.acquire(PATIENT).close();
 		this.redis.replica().kill();
@@ -161,6 +166,7 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void waiterEntersOnlyWhenTheReplicaHasTheLock() throws Exception {
 		RedisLockTemplate other = template(this.redis.master(), RequiredReplicas.NONE);
 		try {
@@ -300,6 +306,7 @@ class ReplicationIntegrationTests {
 	 * and have an older state of it.
 	 */
 	@Test
+	@Tag("representative")
 	void confirmationRenewsOnlyTheLockOfItsOwner() {
 		LeaseRequest request = new LeaseRequest("k", "guarded@host/1:a#1", Duration.ofSeconds(20));
 		LockCommand command = new LockCommand(LockCommand.Action.TRY, new LockKeys("lock:").all("k"), request);

@@ -25,6 +25,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -39,6 +40,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for users, passwords and TLS of nodes, as an application configures them.
  */
 @Timeout(60)
+@Tag("full")
 class RedlockConnectionsIntegrationTests {
 
 	private static final Path DOCUMENT = Path.of("..", "docs", "redis.md");
@@ -111,6 +113,7 @@ class RedlockConnectionsIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void documentedUserHasExactlyThePermissionsThatLocksNeed() throws IOException {
 		String[] user = documentedUser();
 		this.nodes.forEach((node) -> {

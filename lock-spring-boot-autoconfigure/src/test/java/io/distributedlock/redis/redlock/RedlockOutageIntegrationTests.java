@@ -22,6 +22,7 @@ import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -37,6 +38,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
+@Tag("full")
 class RedlockOutageIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k").withWaitTime(Duration.ZERO);
@@ -169,6 +171,7 @@ class RedlockOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void leaseIsLostInTimeWithoutAMajority() {
 		LockLease lease = this.here.acquire(PATIENT.withTtl(Duration.ofSeconds(1)));
 		for (int i = 0; i < 3; i++) {
@@ -181,6 +184,7 @@ class RedlockOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void lateVotesAreGivenBack() {
 		for (int i = 0; i < 3; i++) {
 			this.nodes.proxy(i).freeze();
@@ -193,6 +197,7 @@ class RedlockOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void votesWithLostRepliesAreGivenBackAfterAReconnection() {
 		for (int i = 0; i < 3; i++) {
 			this.nodes.proxy(i)
@@ -206,6 +211,7 @@ class RedlockOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void lockIsReleasedOnAnUnreachableNodeWhenItIsBack() {
 		LockLease lease = this.here.acquire(PATIENT);
 		// A majority has granted the lock; the other nodes may follow later

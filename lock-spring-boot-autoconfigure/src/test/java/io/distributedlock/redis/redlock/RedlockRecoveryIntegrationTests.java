@@ -19,6 +19,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -31,6 +32,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
+@Tag("full")
 class RedlockRecoveryIntegrationTests {
 
 	private static final Duration MAX_TTL = Duration.ofMillis(1500);
@@ -108,6 +110,7 @@ class RedlockRecoveryIntegrationTests {
 	 * had it.
 	 */
 	@Test
+	@Tag("representative")
 	void nodeThatHasLostTheLockDoesNotVoteForASecondHolder() {
 		awaitAllUp();
 		LockLease lease = acquireOnTheFirstThree();

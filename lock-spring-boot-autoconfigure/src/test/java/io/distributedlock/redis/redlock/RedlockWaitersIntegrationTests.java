@@ -31,6 +31,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -43,6 +44,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
+@Tag("full")
 class RedlockWaitersIntegrationTests {
 
 	private static final String INSTANCE = "test@host/1:random";
@@ -126,6 +128,7 @@ class RedlockWaitersIntegrationTests {
 	 * The answer to one question may remove the owner while another one begins.
 	 */
 	@Test
+	@Tag("representative")
 	void ownerWithManyQuestionsIsForgottenAfterItsRelease() {
 		LeaseRequest holder = request("holder");
 		assertThat(await(this.store.acquire(holder, true))).isInstanceOf(Granted.class);
@@ -150,6 +153,7 @@ class RedlockWaitersIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void waitersKeepTheirOrderEvenIfNodesHaveForgottenThem() {
 		LeaseRequest holder = request("holder");
 		await(this.store.acquire(holder, true));
@@ -250,6 +254,7 @@ class RedlockWaitersIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void forgedHintsOnlyCauseQuestions() {
 		LeaseRequest holder = request("holder");
 		await(this.store.acquire(holder, true));

@@ -8,11 +8,9 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.Tag;
 
 import static org.mockito.Mockito.mock;
 
-@Tag("full")
 class ThreeNodesSharedLockStoreContractIntegrationTests extends AbstractSharedLockStoreContract {
 
 	@AutoClose
