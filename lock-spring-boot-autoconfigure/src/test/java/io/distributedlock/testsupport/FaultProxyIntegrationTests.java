@@ -266,8 +266,9 @@ class FaultProxyIntegrationTests {
 		this.client.send("SUBSCRIBE", "channel");
 		assertThat(this.client.read()).isEqualTo(List.of("subscribe", "channel", 1L));
 		this.client.send("PUBLISH", "channel", "hello");
+		// On newer servers, the reply comes before the message
 		assertThat(List.of(this.client.read(), this.client.read()))
-			.isEqualTo(List.of(List.of("message", "channel", "hello"), 1L));
+			.containsExactlyInAnyOrder(List.of("message", "channel", "hello"), 1L);
 		assertThat(this.client.call("ECHO", "next")).isEqualTo("next");
 		this.client.send("SET", "key", "value");
 		assertNoReply();

@@ -35,6 +35,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -604,6 +605,7 @@ class RedlockVotesIntegrationTests {
 	 * The store remembers the owner for the extended time.
 	 */
 	@Test
+	@Tag("full")
 	void extendedLockIsNotForgottenAmongManyOthers() {
 		LeaseRequest brief = new LeaseRequest("k", REQUEST.owner(), Duration.ofMillis(300));
 		Granted granted = (Granted) acquire(brief);
