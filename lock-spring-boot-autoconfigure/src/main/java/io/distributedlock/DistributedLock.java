@@ -49,10 +49,10 @@ import org.springframework.aot.hint.annotation.Reflective;
 @Reflective(LockReflectiveProcessor.class)
 public @interface DistributedLock {
 
-	// A new attribute also needs a place in LockSpec (how to lock) or LockPolicies (what
-	// to do without the lock), in LockAnnotationParser and LockOverride, and in the table
-	// in docs/annotation.md. LockAttributesTests fail if one is missing, except for the
-	// parser.
+	// A new attribute also needs a place in LockSpec (how to lock) or LockDefinition
+	// (what to do without the lock), in LockAnnotationParser and LockOverride, and in the
+	// table in docs/annotation.md. LockAttributesTests fail if one is missing, except for
+	// the parser.
 	//
 	// If callers with different values cannot share a lease, add it to QueueKey. A time
 	// needs its limit in LockAdvisorProperties. If properties cannot set the attribute,

@@ -33,7 +33,7 @@ record FallbackMethod(Method method, boolean takesReason) {
 	 * @return the method
 	 * @throws InvalidLockDefinitionException if there is none that fits
 	 */
-	static FallbackMethod find(String name, LockedMethod locked, AttributeReader reader) {
+	static FallbackMethod find(String name, TargetMethod locked, AttributeReader reader) {
 		List<Method> sameName = Arrays.stream(ReflectionUtils.getUniqueDeclaredMethods(locked.implementingClass()))
 			.filter((method) -> method.getName().equals(name) && !method.isBridge())
 			.toList();
@@ -53,7 +53,7 @@ record FallbackMethod(Method method, boolean takesReason) {
 		return fallback;
 	}
 
-	private static String signature(LockedMethod locked) {
+	private static String signature(TargetMethod locked) {
 		return "the same parameters, optionally a LockNotAcquiredException after them, and the return type %s."
 			.formatted(locked.method().getGenericReturnType().getTypeName());
 	}
@@ -76,7 +76,7 @@ record FallbackMethod(Method method, boolean takesReason) {
 		return this.method.getParameterCount() - (KotlinDetector.isSuspendingFunction(this.method) ? 2 : 1);
 	}
 
-	private void checkResult(LockedMethod locked, AttributeReader reader) {
+	private void checkResult(TargetMethod locked, AttributeReader reader) {
 		ResolvableType wanted = ResolvableType.forMethodReturnType(locked.method(), locked.userClass());
 		ResolvableType given = ResolvableType.forMethodReturnType(this.method, locked.userClass());
 		Class<?> raw = locked.returnType();
@@ -88,7 +88,7 @@ record FallbackMethod(Method method, boolean takesReason) {
 		}
 	}
 
-	private void checkExceptions(LockedMethod locked, AttributeReader reader) {
+	private void checkExceptions(TargetMethod locked, AttributeReader reader) {
 		for (Class<?> thrown : this.method.getExceptionTypes()) {
 			boolean allowed = RuntimeException.class.isAssignableFrom(thrown) || Error.class.isAssignableFrom(thrown)
 					|| Arrays.stream(locked.method().getExceptionTypes())

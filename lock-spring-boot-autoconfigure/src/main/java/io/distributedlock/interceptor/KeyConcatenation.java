@@ -28,15 +28,15 @@ final class KeyConcatenation extends SpelNodeImpl {
 
 	private final OpPlus replaced;
 
-	private final LockKeyTexts texts;
+	private final LockKeyExpression key;
 
 	private final Map<SpelNode, Character> separators;
 
-	private KeyConcatenation(OpPlus replaced, SpelNodeImpl[] operands, LockKeyTexts texts,
+	private KeyConcatenation(OpPlus replaced, SpelNodeImpl[] operands, LockKeyExpression key,
 			Map<SpelNode, Character> separators) {
 		super(replaced.getStartPosition(), replaced.getEndPosition(), operands);
 		this.replaced = replaced;
-		this.texts = texts;
+		this.key = key;
 		this.separators = separators;
 	}
 
@@ -44,20 +44,20 @@ final class KeyConcatenation extends SpelNodeImpl {
 	 * Replace each {@code +} whose result may become part of the key. Texts in a
 	 * comparison or a selection do not.
 	 * @param node an expression
-	 * @param texts converts the parts to texts
+	 * @param key converts the parts to texts
 	 * @param separators the first character after each part that another part follows
 	 * @return the same expression, or its replacement
 	 */
-	static SpelNodeImpl replaceIn(SpelNodeImpl node, LockKeyTexts texts, Map<SpelNode, Character> separators) {
+	static SpelNodeImpl replaceIn(SpelNodeImpl node, LockKeyExpression key, Map<SpelNode, Character> separators) {
 		SpelNodeImpl[] children = new SpelNodeImpl[node.getChildCount()];
 		boolean changed = false;
 		for (int i = 0; i < children.length; i++) {
 			SpelNodeImpl child = (SpelNodeImpl) node.getChild(i);
-			children[i] = replaceIn(child, texts, separators);
+			children[i] = replaceIn(child, key, separators);
 			changed = changed || children[i] != child;
 		}
 		if (node instanceof OpPlus plus && children.length == 2) {
-			return new KeyConcatenation(plus, children, texts, separators);
+			return new KeyConcatenation(plus, children, key, separators);
 		}
 		return changed ? copy(node, children) : node;
 	}
@@ -105,7 +105,7 @@ final class KeyConcatenation extends SpelNodeImpl {
 	}
 
 	private String text(int operand, TypedValue value) {
-		String text = this.texts.part(this.children[operand], value.getValue());
+		String text = this.key.partToText(this.children[operand], value.getValue());
 		Character separator = this.separators.get(this.replaced.getChild(operand));
 		return (separator != null) ? LockSpec.escape(text, separator) : text;
 	}

@@ -26,7 +26,7 @@ record LeaseParameter(int position, boolean forAll) {
 	 * @return the parameter, or null if there is none
 	 * @throws InvalidLockDefinitionException if it is not the last one
 	 */
-	static @Nullable LeaseParameter of(LockedMethod method, AttributeReader reader) {
+	static @Nullable LeaseParameter of(TargetMethod method, AttributeReader reader) {
 		Class<?>[] types = method.method().getParameterTypes();
 		int count = method.parameterCount();
 		for (int i = 0; i < count - 1; i++) {
@@ -59,29 +59,24 @@ record LeaseParameter(int position, boolean forAll) {
 		if (!this.forAll && keys.size() > 1) {
 			throw new IllegalStateException(
 					"%s takes a LockLease, but this call has %d locks, of which %s is the first. ".formatted(
-							LockAnnotationParser.describe(method), keys.size(),
-							LockException.printable(keys.iterator().next()))
+							TargetMethod.describe(method), keys.size(), LockException.printable(keys.iterator().next()))
 							+ "Declare a LockLeases parameter instead.");
 		}
 	}
 
 	/**
-	 * Pass the lease or leases to the method.
+	 * Replace the argument of the caller.
 	 * @param invocation the call
-	 * @param held a {@link LockLease} or {@link LockLeases}
+	 * @param leases the leases, empty to pass null
 	 */
-	void pass(MethodInvocation invocation, Object held) {
-		invocation.getArguments()[this.position] = (this.forAll && held instanceof LockLease lease)
-				? LockLeases.of(List.of(lease)) : held;
-	}
-
-	/**
-	 * Replace the argument of the caller by null, as no lock is held.
-	 * @param invocation the call
-	 */
-	void clear(MethodInvocation invocation) {
+	void pass(MethodInvocation invocation, List<LockLease> leases) {
 		@Nullable Object[] arguments = invocation.getArguments();
-		arguments[this.position] = null;
+		if (leases.isEmpty()) {
+			arguments[this.position] = null;
+		}
+		else {
+			arguments[this.position] = this.forAll ? LockLeases.of(leases) : leases.get(0);
+		}
 	}
 
 }

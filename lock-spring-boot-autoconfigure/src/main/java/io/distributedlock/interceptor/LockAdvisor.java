@@ -59,11 +59,9 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 
 	private boolean logContext;
 
-	private transient @Nullable LockPlanSource source;
+	private transient @Nullable LockedMethods methods;
 
 	private transient @Nullable LockOverrides overrides;
-
-	private transient @Nullable Pointcut pointcut;
 
 	/**
 	 * Create an advisor.
@@ -142,32 +140,25 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 	public void setBeanFactory(BeanFactory beanFactory) {
 		super.setBeanFactory(beanFactory);
 		Assert.isInstanceOf(ConfigurableBeanFactory.class, beanFactory);
-		LockOverrides overrides = new LockOverrides(this.overridesByName);
-		LockPlanSource source = createSource((ConfigurableBeanFactory) beanFactory, overrides);
-		this.source = source;
-		this.overrides = overrides;
-		this.pointcut = new LockPlanSourcePointcut(source);
-		setAdvice(createInterceptor(source));
-	}
-
-	private LockInterceptor createInterceptor(LockPlanSource source) {
+		ConfigurableBeanFactory factory = (ConfigurableBeanFactory) beanFactory;
+		this.overrides = new LockOverrides(this.overridesByName);
+		LockAnnotationParser parser = new LockAnnotationParser(new EmbeddedValueResolver(factory),
+				new SpelExpressionParser(), LockEvaluationContext.shared(factory), this.overrides, this.maxTtl);
+		this.methods = new LockedMethods(parser, usesClassProxies(factory), this.lenient, () -> beanClasses(factory));
 		LockFailures failures = new LockFailures(this::failureHandler, () -> this.failureListeners.get());
-		CallerLocks locks = new CallerLocks(this.lockOperations);
-		LogContext context = this.logContext ? new MdcLogContext() : LogContext.NONE;
-		LockExecution blocking = new BlockingExecution(locks, context);
-		return new LockInterceptor(source, failures, blocking, new FutureExecution(locks, context),
-				LockedResult.REACTOR_PRESENT ? new PublisherExecution(this.lockOperations, this.scopes) : blocking);
+		PublisherExecution publishers = LockedResult.REACTOR_PRESENT
+				? new PublisherExecution(this.lockOperations, failures, this.scopes) : null;
+		setAdvice(new LockInterceptor(this.methods, this.lockOperations, failures, publishers, this.logContext));
 	}
 
 	@Override
 	public Pointcut getPointcut() {
-		Assert.state(this.pointcut != null, "The bean factory must be set first");
-		return this.pointcut;
+		return methods();
 	}
 
-	LockPlanSource source() {
-		Assert.state(this.source != null, "The bean factory must be set first");
-		return this.source;
+	LockedMethods methods() {
+		Assert.state(this.methods != null, "The bean factory must be set first");
+		return this.methods;
 	}
 
 	LockOverrides overrides() {
@@ -180,14 +171,6 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 	 */
 	@Nullable LockFailureHandler failureHandler() {
 		return this.failureHandler.get();
-	}
-
-	private LockPlanSource createSource(ConfigurableBeanFactory beanFactory, LockOverrides overrides) {
-		LockKeyExpressionParser keyParser = new LockKeyExpressionParser(new SpelExpressionParser(),
-				LockEvaluationContext.shared(beanFactory));
-		LockAnnotationParser parser = new LockAnnotationParser(new EmbeddedValueResolver(beanFactory), keyParser,
-				overrides, new LockLimits(this.maxTtl));
-		return new LockPlanSource(parser, usesClassProxies(beanFactory), this.lenient, () -> beanClasses(beanFactory));
 	}
 
 	/**

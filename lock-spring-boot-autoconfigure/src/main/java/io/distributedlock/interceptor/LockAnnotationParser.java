@@ -3,11 +3,9 @@ package io.distributedlock.interceptor;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
@@ -18,8 +16,9 @@ import io.distributedlock.OnContention;
 import io.distributedlock.OnStoreFailure;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.annotation.MergedAnnotation;
+import org.springframework.expression.EvaluationContext;
+import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.format.annotation.DurationFormat;
 import org.springframework.format.datetime.standard.DurationFormatterUtils;
 import org.springframework.util.StringValueResolver;
@@ -32,38 +31,37 @@ final class LockAnnotationParser {
 
 	private final StringValueResolver valueResolver;
 
-	private final LockKeyExpressionParser keyParser;
+	private final SpelExpressionParser keyParser;
+
+	private final EvaluationContext keyContext;
 
 	private final LockOverrides overrides;
 
-	private final LockLimits limits;
+	/**
+	 * The longest time to live on a quorum of nodes, or null if the store is no quorum.
+	 */
+	private final @Nullable Duration maxTtl;
 
-	LockAnnotationParser(StringValueResolver valueResolver, LockKeyExpressionParser keyParser, LockOverrides overrides,
-			LockLimits limits) {
+	LockAnnotationParser(StringValueResolver valueResolver, SpelExpressionParser keyParser,
+			EvaluationContext keyContext, LockOverrides overrides, @Nullable Duration maxTtl) {
 		this.valueResolver = valueResolver;
 		this.keyParser = keyParser;
+		this.keyContext = keyContext;
 		this.overrides = overrides;
-		this.limits = limits;
-	}
-
-	/**
-	 * Return whether a type may have annotated methods.
-	 * @param type the type
-	 * @return false if it certainly has none
-	 */
-	boolean isCandidateClass(Class<?> type) {
-		return AnnotationUtils.isCandidateClass(type, DistributedLock.class);
+		this.maxTtl = maxTtl;
 	}
 
 	/**
 	 * Check that a proxy can intercept a method.
 	 * @param annotations the annotations of the method
 	 * @param method the method
+	 * @param classProxies whether proxies are subclasses
 	 * @throws InvalidLockDefinitionException if it cannot
 	 */
-	void checkProxyable(List<MergedAnnotation<DistributedLock>> annotations, LockedMethod method) {
+	void checkProxyable(List<MergedAnnotation<DistributedLock>> annotations, TargetMethod method,
+			boolean classProxies) {
 		AttributeReader reader = reader(annotations.get(0), method);
-		method.checkProxyable(reader);
+		method.checkProxyable(classProxies, reader);
 		if (annotations.get(0).getSource() instanceof Method) {
 			method.checkCalledThroughProxy(reader);
 		}
@@ -73,10 +71,10 @@ final class LockAnnotationParser {
 	 * Parse the annotations that apply to a method.
 	 * @param annotations the annotations
 	 * @param method the method
-	 * @return the plan, with one definition per annotation whose locks are enabled
+	 * @return the method, with one definition per annotation whose locks are enabled
 	 * @throws InvalidLockDefinitionException if one of them cannot work
 	 */
-	LockPlan parse(List<MergedAnnotation<DistributedLock>> annotations, LockedMethod method) {
+	LockedMethod parse(List<MergedAnnotation<DistributedLock>> annotations, TargetMethod method) {
 		List<LockDefinition> definitions = annotations.stream().map((annotation) -> parse(annotation, method)).toList();
 		AttributeReader reader = reader(annotations.get(0), method);
 		checkKeysDiffer(definitions, reader);
@@ -86,31 +84,30 @@ final class LockAnnotationParser {
 			throw reader.invalid("The method takes a LockLease, but it may have several locks.",
 					"Declare a LockLeases parameter instead.", null);
 		}
-		List<LockDefinition> enabled = definitions.stream().filter(LockDefinition::isEnabled).toList();
-		return new LockPlan(enabled, leaseParameter, LockedResult.of(method, reader), null);
+		List<LockDefinition> enabled = definitions.stream().filter(LockDefinition::enabled).toList();
+		return new LockedMethod(enabled, leaseParameter, LockedResult.of(method, reader), null);
 	}
 
 	private static void checkKeysDiffer(List<LockDefinition> definitions, AttributeReader reader) {
 		Set<String> keys = new HashSet<>();
 		for (LockDefinition definition : definitions) {
-			String key = definition.constantKey();
-			if (key != null && !keys.add(key)) {
+			String key = definition.spec().key();
+			if (definition.key() == null && !keys.add(key)) {
 				throw reader.invalid("It locks the key '%s' twice.".formatted(key),
 						"Remove one of the annotations, or give them different keys.", null);
 			}
 		}
 	}
 
-	private AttributeReader reader(MergedAnnotation<DistributedLock> annotation, LockedMethod method) {
-		return new AttributeReader(location(annotation.getSource(), method), this.valueResolver);
+	private AttributeReader reader(MergedAnnotation<DistributedLock> annotation, TargetMethod method) {
+		Object source = annotation.getSource();
+		String location = (source instanceof Method annotated) ? TargetMethod.describe(annotated)
+				: "%s (for its method %s)".formatted((source instanceof Class<?> type) ? type.getName() : source,
+						TargetMethod.describe(method.method()));
+		return new AttributeReader(location, this.valueResolver);
 	}
 
-	private static String location(@Nullable Object source, LockedMethod method) {
-		return (source instanceof Method annotated) ? describe(annotated)
-				: "%s (for its method %s)".formatted(describe(source), describe(method.method()));
-	}
-
-	private LockDefinition parse(MergedAnnotation<DistributedLock> merged, LockedMethod method) {
+	private LockDefinition parse(MergedAnnotation<DistributedLock> merged, TargetMethod method) {
 		Method annotatedMethod = (merged.getSource() instanceof Method source) ? source : method.method();
 		DistributedLock annotation = merged.synthesize();
 		AttributeReader reader = reader(merged, method);
@@ -125,25 +122,39 @@ final class LockAnnotationParser {
 		ScheduledRuns runs = annotation.minHold().equals(DistributedLock.BY_SCHEDULE)
 				? ScheduledRuns.of(method.method(), reader, InstantSource.system(), System::nanoTime) : null;
 		LockSpec spec = spec(named, annotation, override, runs, reader);
-		LockPolicies policies = policies(annotation, override, method, result, reader);
-		LockKeyExpression key = annotation.key().isEmpty() ? null : this.keyParser.parse(reader.location(),
-				annotation.key(), LockVariables.of(annotatedMethod, method.userClass()), explicitName != null);
+		OnContention onContention = LockOverride.choose(override.onContention(), annotation.onContention());
+		OnStoreFailure onStoreFailure = LockOverride.choose(override.onStoreFailure(), annotation.onStoreFailure());
+		if (onContention == OnContention.SKIP) {
+			result.checkSkippable("onContention", method, reader);
+		}
+		if (onStoreFailure == OnStoreFailure.SKIP) {
+			result.checkSkippable("onStoreFailure", method, reader);
+		}
+		FallbackMethod fallback = fallback(annotation, onContention, method, reader);
+		LockKeyExpression key = annotation.key().isEmpty() ? null
+				: new LockKeyExpression(reader.location(), annotation.key(),
+						LockVariables.of(annotatedMethod, method.userClass()), explicitName != null, this.keyParser,
+						this.keyContext);
 		if (key == null && explicitName == null) {
 			throw reader.invalid("It has neither a key nor a name.",
 					"Set key to a SpEL expression for one lock per value, or name for one lock for all calls.", null);
 		}
-		// Spring calls a method with a publisher only once, and subscribes for each run
-		boolean calledForEachRun = result.adapter() == null;
-		LockDefinition.Settings settings = new LockDefinition.Settings(reader.location(), spec, !override.isDisabled(),
-				policies, (override.minHold() == null && calledForEachRun) ? runs : null);
 		try {
-			return new LockDefinition(settings, key);
+			String constant = (key != null) ? key.constant() : null;
+			if (key != null && constant != null) {
+				spec = key.withKey(spec, constant);
+				key = null;
+			}
 		}
 		catch (InvalidLockKeyException ex) {
 			throw reader.invalid(
 					"Its key '%s' is constant but not valid. %s".formatted(annotation.key(), ex.getMessage()),
 					"Write a SpEL expression that yields a text for each call.", ex);
 		}
+		// Spring calls a method with a publisher only once, and subscribes for each run
+		boolean shortensLateRuns = override.minHold() == null && result.adapter() == null;
+		return new LockDefinition(reader.location(), spec, key, shortensLateRuns ? runs : null, !override.isDisabled(),
+				onContention, fallback, onStoreFailure);
 	}
 
 	private LockSpec spec(LockSpec named, DistributedLock annotation, LockOverride override,
@@ -154,15 +165,15 @@ final class LockAnnotationParser {
 				reader.duration("waitTime", annotation.waitTime(), LockSpec::checkWaitTime));
 		Duration maxHold = LockOverride.chooseIfAny(override.maxHold(),
 				reader.duration("maxHold", annotation.maxHold(), LockSpec::checkMaxHold));
-		Duration minHold = LockOverride.chooseIfAny(override.minHold(), (runs != null) ? this.limits.cap(runs.hold())
+		Duration minHold = LockOverride.chooseIfAny(override.minHold(), (runs != null) ? capAtMaxTtl(runs.hold())
 				: reader.duration("minHold", annotation.minHold(), LockSpec::checkMinHold));
 		if (maxHold != null && minHold != null && minHold.compareTo(maxHold) > 0) {
 			throw reader.invalid(
 					"Its minHold %s is longer than its maxHold %s.".formatted(print(minHold), print(maxHold)),
 					"Set minHold to a time that is not longer than maxHold.", null);
 		}
-		this.limits.check("ttl", ttl, maxHold, reader);
-		this.limits.check("minHold", minHold, null, reader);
+		checkMaxTtl("ttl", ttl, maxHold, reader);
+		checkMaxTtl("minHold", minHold, null, reader);
 		return withHolders(named, annotation, reader).withTtl(ttl)
 			.withWaitTime(waitTime)
 			.withRenew(LockOverride.chooseIfAny(override.renew(), reader.choice("renew", annotation.renew())))
@@ -183,29 +194,51 @@ final class LockAnnotationParser {
 					"Remove the mode for a limited number of callers, or the permits for any number of readers.", null);
 		}
 		int chosen = LockOverride.choose(this.overrides.permits(spec.name()), permits);
-		this.limits.checkPermits(chosen, reader);
+		checkPermits(chosen, reader);
 		return spec.withPermits(chosen);
+	}
+
+	/**
+	 * Check how many callers may hold a lock. Each node of a quorum can only count its
+	 * own votes, so permits cannot be limited there.
+	 */
+	private void checkPermits(int permits, AttributeReader reader) {
+		if (this.maxTtl != null && permits > 1) {
+			throw reader.invalid(
+					"It has %d permits, but its locks are on a quorum of nodes. ".formatted(permits)
+							+ "There, more callers could get in: with two permits, three nodes have six votes, and "
+							+ "each majority needs only two of them.",
+					"Set permits to 1, or use a single Redis for all locks.", null);
+		}
+	}
+
+	/**
+	 * Limit the time for which the store keeps a lock.
+	 */
+	private @Nullable Duration capAtMaxTtl(@Nullable Duration time) {
+		return (this.maxTtl != null && time != null && time.compareTo(this.maxTtl) > 0) ? this.maxTtl : time;
+	}
+
+	/**
+	 * Check a time for which the store must keep a lock without a renewal.
+	 */
+	private void checkMaxTtl(String attribute, @Nullable Duration time, @Nullable Duration cappedBy,
+			AttributeReader reader) {
+		if (this.maxTtl == null || time == null || time.compareTo(this.maxTtl) <= 0
+				|| (cappedBy != null && cappedBy.compareTo(this.maxTtl) <= 0)) {
+			return;
+		}
+		throw reader.invalid(
+				"Its %s is %s, but the store keeps no lock for longer than %s.".formatted(attribute, time, this.maxTtl),
+				"Shorten it, or raise 'distributed-lock.redlock.max-ttl'.", null);
 	}
 
 	private static String print(Duration duration) {
 		return DurationFormatterUtils.print(duration, DurationFormat.Style.COMPOSITE);
 	}
 
-	private static LockPolicies policies(DistributedLock annotation, LockOverride override, LockedMethod method,
-			LockedResult result, AttributeReader reader) {
-		OnContention onContention = LockOverride.choose(override.onContention(), annotation.onContention());
-		OnStoreFailure onStoreFailure = LockOverride.choose(override.onStoreFailure(), annotation.onStoreFailure());
-		if (onContention == OnContention.SKIP) {
-			result.checkSkippable("onContention", method, reader);
-		}
-		if (onStoreFailure == OnStoreFailure.SKIP) {
-			result.checkSkippable("onStoreFailure", method, reader);
-		}
-		return new LockPolicies(onContention, fallback(annotation, onContention, method, reader), onStoreFailure);
-	}
-
 	private static @Nullable FallbackMethod fallback(DistributedLock annotation, OnContention onContention,
-			LockedMethod method, AttributeReader reader) {
+			TargetMethod method, AttributeReader reader) {
 		String name = annotation.fallback();
 		if (!name.isEmpty()) {
 			if (annotation.onContention() != OnContention.FALLBACK) {
@@ -220,22 +253,6 @@ final class LockAnnotationParser {
 					"Set fallback to the name of the method to call instead.", null);
 		}
 		return null;
-	}
-
-	private static String describe(@Nullable Object source) {
-		return (source instanceof Class<?> type) ? type.getName() : String.valueOf(source);
-	}
-
-	/**
-	 * Return the text of a method for messages.
-	 * @param method the method
-	 * @return text like {@code com.example.Orders.pay(String, int)}
-	 */
-	static String describe(Method method) {
-		return Arrays.stream(method.getParameterTypes())
-			.map(Class::getSimpleName)
-			.collect(
-					Collectors.joining(", ", method.getDeclaringClass().getName() + "." + method.getName() + "(", ")"));
 	}
 
 }

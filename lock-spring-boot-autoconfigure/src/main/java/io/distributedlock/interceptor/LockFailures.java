@@ -21,7 +21,7 @@ import org.springframework.core.log.LogMessage;
 import org.springframework.util.ClassUtils;
 
 /**
- * Handles calls whose locks were not acquired, as their policies say.
+ * Handles calls whose locks were not acquired, as their annotations say.
  */
 final class LockFailures {
 
@@ -46,17 +46,17 @@ final class LockFailures {
 	}
 
 	/**
-	 * Handle a call as its policies say.
+	 * Handle a call as its annotations say.
 	 * @param reason why a lock was not acquired
 	 * @param invocation the call
 	 * @param call its locks, none of which is held
 	 * @return the result of the call
 	 * @throws Throwable the reason, if the call fails
 	 */
-	@Nullable Object handle(LockException reason, MethodInvocation invocation, LockCall call) throws Throwable {
+	@Nullable Object handle(LockException reason, MethodInvocation invocation, LockedCall call) throws Throwable {
+		call.method().passLeases(invocation, List.of());
 		if (reason instanceof LockNotAcquiredException busy) {
-			LockRequest request = call.request(busy.getKey()).orElse(call.requests().get(0));
-			return handleContention(busy, invocation, call, request);
+			return handleContention(busy, invocation, call);
 		}
 		if (reason instanceof LockStoreException && !(reason instanceof InvalidLockStoreException)) {
 			return handleStoreFailure(reason, invocation, call);
@@ -65,45 +65,45 @@ final class LockFailures {
 	}
 
 	private @Nullable Object handleContention(LockNotAcquiredException reason, MethodInvocation invocation,
-			LockCall call, LockRequest request) throws Throwable {
-		LockPolicies policies = request.policies();
-		if (policies.onContention() == OnContention.SKIP) {
-			tell(request, invocation, reason, Outcome.SKIPPED);
-			return call.plan().result().empty();
+			LockedCall call) throws Throwable {
+		LockDefinition definition = call.definition(reason.getKey());
+		if (definition.onContention() == OnContention.SKIP) {
+			notifyListeners(definition, invocation, reason, Outcome.SKIPPED);
+			return call.method().result().empty();
 		}
-		if (policies.onContention() == OnContention.FALLBACK && policies.fallback() != null) {
-			tell(request, invocation, reason, Outcome.FALLBACK);
-			return policies.fallback().invoke(invocation, reason);
+		if (definition.onContention() == OnContention.FALLBACK && definition.fallback() != null) {
+			notifyListeners(definition, invocation, reason, Outcome.FALLBACK);
+			return definition.fallback().invoke(invocation, reason);
 		}
-		return handleByDefault(reason, invocation, request);
+		return handleByDefault(reason, invocation, definition);
 	}
 
-	private @Nullable Object handleStoreFailure(LockException reason, MethodInvocation invocation, LockCall call)
+	private @Nullable Object handleStoreFailure(LockException reason, MethodInvocation invocation, LockedCall call)
 			throws Throwable {
-		LockRequest request = call.requests().get(0);
-		return switch (call.onStoreFailure()) {
-			case THROW -> handleByDefault(reason, invocation, request);
+		LockDefinition definition = call.definitions().get(0);
+		return switch (call.method().onStoreFailure()) {
+			case THROW -> handleByDefault(reason, invocation, definition);
 			case SKIP -> {
-				tell(request, invocation, reason, Outcome.SKIPPED);
-				yield call.plan().result().empty();
+				notifyListeners(definition, invocation, reason, Outcome.SKIPPED);
+				yield call.method().result().empty();
 			}
 			case PROCEED_UNLOCKED -> {
 				this.unlocked.log("%s runs WITHOUT its lock: %s"
-					.formatted(LockAnnotationParser.describe(invocation.getMethod()), reason.getMessage()));
-				tell(request, invocation, reason, Outcome.UNLOCKED);
+					.formatted(TargetMethod.describe(invocation.getMethod()), reason.getMessage()));
+				notifyListeners(definition, invocation, reason, Outcome.UNLOCKED);
 				yield invocation.proceed();
 			}
 		};
 	}
 
-	private @Nullable Object handleByDefault(LockException reason, MethodInvocation invocation, LockRequest request)
-			throws Throwable {
+	private @Nullable Object handleByDefault(LockException reason, MethodInvocation invocation,
+			LockDefinition definition) throws Throwable {
 		LockFailureHandler handler = this.handler.get();
 		if (handler == null) {
-			tell(request, invocation, reason, Outcome.THROWN);
+			notifyListeners(definition, invocation, reason, Outcome.THROWN);
 			throw reason;
 		}
-		tell(request, invocation, reason, Outcome.HANDLED);
+		notifyListeners(definition, invocation, reason, Outcome.HANDLED);
 		Object result = handler.handle(reason, invocation);
 		Class<?> returnType = invocation.getMethod().getReturnType();
 		if (returnType != void.class && !ClassUtils.isAssignableValue(returnType, result)) {
@@ -113,9 +113,10 @@ final class LockFailures {
 		return result;
 	}
 
-	private void tell(LockRequest request, MethodInvocation invocation, LockException reason, Outcome outcome) {
+	private void notifyListeners(LockDefinition definition, MethodInvocation invocation, LockException reason,
+			Outcome outcome) {
 		logger.debug(LogMessage.format("%s of %s: %s", outcome, invocation.getMethod(), reason.getMessage()));
-		LockFailure failure = new LockFailure(request.spec().name(), invocation.getMethod(), reason, outcome);
+		LockFailure failure = new LockFailure(definition.spec().name(), invocation.getMethod(), reason, outcome);
 		for (LockFailureListener listener : this.listeners.get()) {
 			try {
 				listener.onFailure(failure);

@@ -1,61 +1,221 @@
 package io.distributedlock.interceptor;
 
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+
+import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockLeases;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.core.log.LogMessage;
+import org.springframework.util.Assert;
+import org.springframework.util.function.SingletonSupplier;
+
 /**
- * Runs a method while the locks that it needs are held.
+ * Runs a method under its locks: computes the keys, acquires the locks, calls the method
+ * and releases the locks. All of this happens on the thread of the caller, with two
+ * exceptions:
+ * <ul>
+ * <li>If the method returns an incomplete future, a {@link LockedFuture} takes the locks
+ * over and releases them later.
+ * <li>If it returns a publisher or is a suspending function, {@link PublisherExecution}
+ * locks each subscription instead of the call.
+ * </ul>
  */
 final class LockInterceptor implements MethodInterceptor {
 
-	private final LockPlanSource source;
+	private static final Log logger = LogFactory.getLog(LockInterceptor.class);
+
+	private final LockedMethods methods;
+
+	private final SingletonSupplier<LockOperations> lockOperations;
 
 	private final LockFailures failures;
 
-	private final LockExecution blocking;
+	private final @Nullable PublisherExecution publishers;
 
-	private final LockExecution future;
+	private final boolean logContext;
 
-	private final LockExecution publisher;
+	private final Set<Method> methodsWithLateResults = ConcurrentHashMap.newKeySet();
 
-	/**
-	 * Create an interceptor.
-	 * @param source knows the locks of each method
-	 * @param failures handles failures to acquire them
-	 * @param blocking runs methods that have ended when they return
-	 * @param future runs methods that return a future
-	 * @param publisher runs methods that return a publisher, and suspending functions
-	 */
-	LockInterceptor(LockPlanSource source, LockFailures failures, LockExecution blocking, LockExecution future,
-			LockExecution publisher) {
-		this.source = source;
+	LockInterceptor(LockedMethods methods, SingletonSupplier<LockOperations> lockOperations, LockFailures failures,
+			@Nullable PublisherExecution publishers, boolean logContext) {
+		this.methods = methods;
+		this.lockOperations = lockOperations;
 		this.failures = failures;
-		this.blocking = blocking;
-		this.future = future;
-		this.publisher = publisher;
+		this.publishers = publishers;
+		this.logContext = logContext;
 	}
 
 	@Override
 	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
+		LockedMethod method = findMethod(invocation);
+		if (method.isDisabled()) {
+			method.passLeases(invocation, List.of());
+			return invocation.proceed();
+		}
+		LockedCall call = method.computeKeys(invocation);
+		if (method.result().kind() == LockedResult.Kind.PUBLISHER) {
+			Assert.state(this.publishers != null, "Publishers need Reactor");
+			return this.publishers.run(invocation, call);
+		}
+		List<LockLease> leases;
+		try {
+			leases = acquire(call.specs());
+		}
+		catch (LockException ex) {
+			return handleFailure(ex, invocation, call);
+		}
+		Object result;
+		try {
+			result = proceed(invocation, method, leases);
+		}
+		catch (Throwable ex) {
+			release(leases, ex);
+			throw ex;
+		}
+		if (method.result().isFuture() && result instanceof CompletionStage<?> stage && !isDone(stage)) {
+			return LockedFuture.of(stage, LockLeases.of(leases), call);
+		}
+		release(leases, null);
+		return result;
+	}
+
+	private LockedMethod findMethod(MethodInvocation invocation) {
 		Object target = invocation.getThis();
 		Class<?> targetClass = (target != null) ? target.getClass() : invocation.getMethod().getDeclaringClass();
-		LockPlan plan = this.source.getPlan(invocation.getMethod(), targetClass);
-		if (plan == null) {
+		LockedMethod method = this.methods.find(invocation.getMethod(), targetClass);
+		if (method == null) {
 			throw new IllegalStateException(
 					"%s of %s must be locked, but its lock is not known. Annotate the class itself."
 						.formatted(invocation.getMethod(), targetClass.getName()));
 		}
-		if (plan.isDisabled()) {
-			plan.clearLease(invocation);
-			return invocation.proceed();
+		return method;
+	}
+
+	/**
+	 * Acquire all locks or none. The result is empty only if a test has replaced the
+	 * operations with a mock, which returns null.
+	 */
+	private List<LockLease> acquire(List<LockSpec> specs) {
+		LockOperations operations = this.lockOperations.obtain();
+		if (specs.size() == 1) {
+			LockLease lease = operations.acquire(specs.get(0));
+			return (lease != null) ? List.of(lease) : List.of();
 		}
-		LockCall call = plan.prepare(invocation, this.failures);
-		return switch (plan.result().kind()) {
-			case VALUE -> this.blocking.run(invocation, call);
-			case FUTURE -> this.future.run(invocation, call);
-			case PUBLISHER -> this.publisher.run(invocation, call);
-		};
+		LockLeases leases = operations.acquireAll(specs);
+		return (leases != null) ? leases.asList() : List.of();
+	}
+
+	private @Nullable Object handleFailure(LockException reason, MethodInvocation invocation, LockedCall call)
+			throws Throwable {
+		try {
+			return this.failures.handle(reason, invocation, call);
+		}
+		catch (LockException ex) {
+			if (call.method().result().isFuture()) {
+				// The caller expects errors in the future
+				return CompletableFuture.failedFuture(ex);
+			}
+			throw ex;
+		}
+	}
+
+	private @Nullable Object proceed(MethodInvocation invocation, LockedMethod method, List<LockLease> leases)
+			throws Throwable {
+		method.passLeases(invocation, leases);
+		Object result = this.logContext ? MdcLogContext.proceed(invocation, leases) : invocation.proceed();
+		if (method.result().isFuture() && result instanceof Future<?> future
+				&& !(result instanceof CompletionStage<?>)) {
+			awaitEnd(future, leases);
+		}
+		if (result != null && method.result().isLateValue(result)
+				&& this.methodsWithLateResults.add(invocation.getMethod())) {
+			logger.warn(("%s has returned a %s, which does its work when the lock is free again. Return its content, "
+					+ "such as a List, or lock the method that uses it.")
+				.formatted(TargetMethod.describe(invocation.getMethod()), result.getClass().getName()));
+		}
+		return result;
+	}
+
+	/**
+	 * Wait for the future of an {@code @Async} method that has no callbacks. Spring waits
+	 * for it on this thread, too. An interrupt does not stop the task, so it ends the
+	 * wait only if the locks are lost.
+	 */
+	private static void awaitEnd(Future<?> future, List<LockLease> leases) {
+		boolean interrupted = false;
+		try {
+			while (!future.isDone()) {
+				try {
+					future.get();
+					return;
+				}
+				catch (InterruptedException ex) {
+					interrupted = true;
+					if (!LockLeases.of(leases).isHeld()) {
+						future.cancel(true);
+						return;
+					}
+				}
+			}
+		}
+		catch (ExecutionException | CancellationException ex) {
+			logger.trace(LogMessage.format("Ended with %s", ex));
+		}
+		finally {
+			if (interrupted) {
+				Thread.currentThread().interrupt();
+			}
+		}
+	}
+
+	private static boolean isDone(CompletionStage<?> stage) {
+		try {
+			return stage instanceof Future<?> future && future.isDone();
+		}
+		catch (UnsupportedOperationException ex) {
+			// A minimal stage does not support this method
+			return false;
+		}
+	}
+
+	/**
+	 * Release the locks. A failed release never hides the result or the exception of the
+	 * method.
+	 */
+	private static void release(List<LockLease> leases, @Nullable Throwable failure) {
+		try {
+			if (leases.size() == 1) {
+				leases.get(0).release();
+			}
+			else if (!leases.isEmpty()) {
+				LockLeases.of(leases).close();
+			}
+		}
+		catch (Throwable ex) {
+			if (failure != null && failure != ex) {
+				failure.addSuppressed(ex);
+			}
+			else {
+				logger.warn("%s could not be released; it is free when its time to live ends"
+					.formatted((leases.size() == 1) ? leases.get(0) : LockLeases.of(leases)), ex);
+			}
+		}
 	}
 
 }

@@ -8,7 +8,6 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.aop.support.AopUtils;
 import org.springframework.aot.hint.MemberCategory;
 import org.springframework.beans.factory.aot.BeanRegistrationAotContribution;
 import org.springframework.beans.factory.aot.BeanRegistrationAotProcessor;
@@ -37,20 +36,18 @@ final class LockKeyAotProcessor implements BeanRegistrationAotProcessor {
 	private static Set<Class<?>> usedTypes(Class<?> userClass) {
 		Set<Class<?>> types = new LinkedHashSet<>();
 		if (AnnotationUtils.isCandidateClass(userClass, DistributedLock.class)) {
-			for (Method method : LockAnnotations.methodsOf(userClass)) {
-				Method implementation = AopUtils.getMostSpecificMethod(method, userClass);
-				LockAnnotations.find(method, implementation, userClass)
-					.forEach((annotation) -> types.addAll(usedTypes(annotation, implementation, userClass)));
+			for (Method method : TargetMethod.methodsOf(userClass)) {
+				TargetMethod target = TargetMethod.of(method, userClass);
+				target.annotations().forEach((annotation) -> types.addAll(usedTypes(annotation, target)));
 			}
 		}
 		return types;
 	}
 
-	private static Set<Class<?>> usedTypes(MergedAnnotation<DistributedLock> annotation, Method implementation,
-			Class<?> userClass) {
+	private static Set<Class<?>> usedTypes(MergedAnnotation<DistributedLock> annotation, TargetMethod target) {
 		String key = annotation.getString("key");
-		Method method = (annotation.getSource() instanceof Method annotated) ? annotated : implementation;
-		KeyCheck check = new KeyCheck(method.toString(), key, LockVariables.of(method, userClass));
+		Method method = (annotation.getSource() instanceof Method annotated) ? annotated : target.method();
+		KeyCheck check = new KeyCheck(method.toString(), key, LockVariables.of(method, target.userClass()));
 		try {
 			if (!key.isEmpty()) {
 				check.check(new SpelExpressionParser().parseRaw(key).getAST(), true);

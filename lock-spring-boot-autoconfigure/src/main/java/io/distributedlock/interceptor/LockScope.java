@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LockScope {
 
-	private final Map<String, SharedHold> holds = new HashMap<>();
+	private final Map<String, ReactiveHold> holds = new HashMap<>();
 
 	private final Consumer<LockSpec> check;
 
@@ -47,8 +47,8 @@ public final class LockScope {
 	 * @param key the key of the lock
 	 * @return the hold, or null if this scope has ended
 	 */
-	synchronized @Nullable SharedHold hold(String key) {
-		return this.ended ? null : this.holds.computeIfAbsent(key, (ignored) -> SharedHold.ofScope());
+	synchronized @Nullable ReactiveHold hold(String key) {
+		return this.ended ? null : this.holds.computeIfAbsent(key, (ignored) -> ReactiveHold.ofScope());
 	}
 
 	/**

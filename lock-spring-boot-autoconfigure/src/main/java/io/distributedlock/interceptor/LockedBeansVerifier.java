@@ -86,12 +86,12 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		List<InvalidLockDefinitionException> problems = new ArrayList<>();
 		for (String name : this.beanFactory.getBeanDefinitionNames()) {
 			Class<?> type = typeOf(name);
-			if (type != null && hasLocks(type, advisor.source())) {
+			if (type != null && hasLocks(type, advisor.methods())) {
 				verifyProxy(name, advisor, problems);
 			}
 		}
 		if (!problems.isEmpty()) {
-			advisor.source().refuse(problems);
+			advisor.methods().refuse(problems);
 		}
 		report(advisor.overrides());
 	}
@@ -100,9 +100,9 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 	 * Return whether a class has locks. If it uses types that are not on the classpath,
 	 * this is unknown, but then it cannot be a bean.
 	 */
-	private static boolean hasLocks(Class<?> type, LockPlanSource source) {
+	private static boolean hasLocks(Class<?> type, LockedMethods methods) {
 		try {
-			return source.hasLocks(type);
+			return methods.hasLocks(type);
 		}
 		catch (IllegalStateException | LinkageError ex) {
 			logger.debug(LogMessage.format("The methods of %s are not known", type.getName()), ex);
@@ -162,14 +162,14 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 			.dropWhile((each) -> each != lock)
 			.filter((each) -> each instanceof PointcutAdvisor && isRetry(each))
 			.forEach((each) -> Stream.of(ReflectionUtils.getUniqueDeclaredMethods(userClass))
-				.filter((method) -> lock.source().getPlan(method, userClass) != null && isRetried(method, userClass)
+				.filter((method) -> lock.methods().find(method, userClass) != null && isRetried(method, userClass)
 						&& ((PointcutAdvisor) each).getPointcut().getMethodMatcher().matches(method, userClass))
 				.forEach((method) -> logger.warn(
 						("%s is tried again inside its lock: a call with a busy lock is not repeated, and the lock is "
 								+ "held between the attempts. To take the lock for each attempt, write "
 								+ "@EnableRetry(order = Ordered.LOWEST_PRECEDENCE - 10), or give the retries an order "
 								+ "below 'distributed-lock.advisor-order' (%d).")
-							.formatted(LockAnnotationParser.describe(method), lock.getOrder()))));
+							.formatted(TargetMethod.describe(method), lock.getOrder()))));
 	}
 
 	/**
@@ -207,9 +207,9 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 	private static void verifyInterfaces(String name, Object proxy, Class<?> userClass,
 			List<InvalidLockDefinitionException> problems) {
 		for (Method method : ReflectionUtils.getAllDeclaredMethods(userClass)) {
-			if (!LockAnnotations.find(method).isEmpty() && !isDeclaredByInterface(method, proxy, userClass)) {
+			if (!TargetMethod.annotationsOf(method).isEmpty() && !isDeclaredByInterface(method, proxy, userClass)) {
 				problems.add(new InvalidLockDefinitionException(
-						"%s (bean '%s')".formatted(LockAnnotationParser.describe(method), name),
+						"%s (bean '%s')".formatted(TargetMethod.describe(method), name),
 						"The proxy of the bean implements its interfaces, none of which declares the method: it would "
 								+ "run without the lock.",
 						"Declare the method in an interface, or remove 'spring.aop.proxy-target-class=false'.", null));

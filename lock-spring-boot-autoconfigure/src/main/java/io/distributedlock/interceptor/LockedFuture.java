@@ -5,6 +5,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 
+import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -30,17 +31,22 @@ final class LockedFuture<T extends @Nullable Object> extends CompletableFuture<T
 	/**
 	 * Create the future for a call.
 	 * @param body the stage that the method returned
-	 * @param leases the leases of the call, which belong to no thread and are released at
-	 * the end
+	 * @param leases the leases of the call, which the future takes over from the current
+	 * thread
 	 * @param call the call
 	 */
 	static <T extends @Nullable Object> CompletionStage<T> of(CompletionStage<T> body, LockLeases leases,
-			LockCall call) {
+			LockedCall call) {
 		LockedFuture<T> future = new LockedFuture<>(body);
-		leases.forEach((lease) -> call.onLost(lease, (lost) -> {
-			future.completeExceptionally(lost);
-			future.cancelBody();
-		}));
+		leases.detach();
+		for (LockLease lease : leases) {
+			if (call.endsWhenLost(lease.key())) {
+				lease.onLost((lost) -> {
+					future.completeExceptionally(LockedCall.lost(lost.key()));
+					future.cancelBody();
+				});
+			}
+		}
 		body.whenComplete((result, failure) -> leases.releaseAsync().whenComplete((ignored, unexpected) -> {
 			if (failure != null) {
 				future.fail(failure);
@@ -50,14 +56,6 @@ final class LockedFuture<T extends @Nullable Object> extends CompletableFuture<T
 			}
 		}));
 		return future;
-	}
-
-	/**
-	 * Create the future for a call that has failed without running.
-	 * @param failure the reason
-	 */
-	static CompletionStage<Object> failed(Throwable failure) {
-		return CompletableFuture.failedFuture(failure);
 	}
 
 	private void fail(Throwable failure) {

@@ -1,165 +1,152 @@
 package io.distributedlock.interceptor;
 
-import java.lang.reflect.Method;
-import java.lang.reflect.Modifier;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 import io.distributedlock.InvalidLockDefinitionException;
-
-import org.springframework.beans.factory.DisposableBean;
-import org.springframework.beans.factory.InitializingBean;
-import org.springframework.core.KotlinDetector;
-import org.springframework.core.MethodParameter;
-import org.springframework.core.ResolvableType;
-import org.springframework.core.annotation.AnnotatedElementUtils;
-import org.springframework.scheduling.annotation.Async;
-import org.springframework.util.ClassUtils;
+import io.distributedlock.InvalidLockKeyException;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockSpec;
+import io.distributedlock.OnStoreFailure;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A locked method of a class.
- *
- * @param method the method that runs, or that of an interface if the class was generated
- * @param userClass the class of the target
- * @param classProxies whether proxies are subclasses
+ * A method with its parsed annotations. Created once and used for each call. Immutable.
  */
-record LockedMethod(Method method, Class<?> userClass, boolean classProxies) {
+final class LockedMethod {
 
-	// Given by name, as they may be missing
-	private static final List<String> LIFECYCLE_ANNOTATIONS = List.of("jakarta.annotation.PostConstruct",
-			"jakarta.annotation.PreDestroy");
+	private final List<LockDefinition> definitions;
+
+	private final @Nullable LeaseParameter leaseParameter;
+
+	private final LockedResult result;
+
+	private final @Nullable InvalidLockDefinitionException problem;
 
 	/**
-	 * Return the type that the method returns in this class.
-	 * @return the type, with type variables resolved where possible; that of the Kotlin
-	 * source for a suspending function
+	 * Stands for all calls if they take the same single lock, or else null.
 	 */
-	Class<?> returnType() {
-		if (isSuspending()) {
-			return returned().getParameterType();
+	private final @Nullable LockedCall constantCall;
+
+	/**
+	 * Create a locked method.
+	 * @param definitions one for each annotation whose locks are enabled
+	 * @param leaseParameter the parameter for the lease, or null if there is none
+	 * @param result the result of the method
+	 * @param problem why no call of the method may run, or null if calls may
+	 */
+	LockedMethod(List<LockDefinition> definitions, @Nullable LeaseParameter leaseParameter, LockedResult result,
+			@Nullable InvalidLockDefinitionException problem) {
+		this.definitions = definitions;
+		this.leaseParameter = leaseParameter;
+		this.result = result;
+		this.problem = problem;
+		this.constantCall = (definitions.size() == 1 && definitions.get(0).isConstant())
+				? new LockedCall(this, List.of(definitions.get(0).spec()), definitions) : null;
+	}
+
+	/**
+	 * Create a method that refuses all calls, because they would not be locked.
+	 * @param problem the problem
+	 * @return the method
+	 */
+	static LockedMethod refusing(InvalidLockDefinitionException problem) {
+		return new LockedMethod(List.of(), null, LockedResult.NONE, problem);
+	}
+
+	List<LockDefinition> definitions() {
+		return this.definitions;
+	}
+
+	@Nullable LeaseParameter leaseParameter() {
+		return this.leaseParameter;
+	}
+
+	LockedResult result() {
+		return this.result;
+	}
+
+	@Nullable InvalidLockDefinitionException problem() {
+		return this.problem;
+	}
+
+	/**
+	 * Return whether calls run without any lock because the configuration says so.
+	 * @return whether all locks are disabled
+	 */
+	boolean isDisabled() {
+		return this.definitions.isEmpty() && this.problem == null;
+	}
+
+	/**
+	 * Return whether concurrent callers skip the method instead of running it later.
+	 * @return whether one of the locks ensures this, or all locks are disabled
+	 */
+	boolean isForOneCaller() {
+		return this.definitions.isEmpty() || this.definitions.stream().anyMatch(LockDefinition::isForOneCaller);
+	}
+
+	/**
+	 * Return what to do if the store fails. A failure affects all locks, so the strictest
+	 * annotation counts.
+	 * @return what to do
+	 */
+	OnStoreFailure onStoreFailure() {
+		return Collections.min(this.definitions.stream().map(LockDefinition::onStoreFailure).toList());
+	}
+
+	/**
+	 * Compute the keys of a call. They are sorted, so that two calls cannot wait for each
+	 * other. If a key occurs twice, the annotation with the fewest permits counts.
+	 * @param invocation the call
+	 * @return the call and its locks
+	 * @throws InvalidLockKeyException if there is no valid key
+	 * @throws InvalidLockDefinitionException if no call may run
+	 */
+	LockedCall computeKeys(MethodInvocation invocation) {
+		if (this.problem != null) {
+			throw new InvalidLockDefinitionException(this.problem.getLocation(), this.problem.getProblem(),
+					this.problem.getAction(), this.problem);
 		}
-		return genericReturnType().resolve(this.method.getReturnType());
-	}
-
-	/**
-	 * Return the type that the method returns in this class, with its arguments.
-	 * @return the type; that of the Kotlin source for a suspending function
-	 */
-	ResolvableType genericReturnType() {
-		return isSuspending() ? ResolvableType.forType(returned().getGenericParameterType())
-				: ResolvableType.forMethodReturnType(this.method, this.userClass);
-	}
-
-	private MethodParameter returned() {
-		return new MethodParameter(this.method, -1).withContainingClass(this.userClass);
-	}
-
-	/**
-	 * Return the type of the value in the future that the method returns.
-	 * @return the type
-	 */
-	Class<?> contentType() {
-		return genericReturnType().getGeneric().resolve(Object.class);
-	}
-
-	/**
-	 * Return the number of parameters that callers see.
-	 * @return the number, without the parameter that the Kotlin compiler adds
-	 */
-	int parameterCount() {
-		return this.method.getParameterCount() - (isSuspending() ? 1 : 0);
-	}
-
-	/**
-	 * Return the name of the lock if none is given.
-	 * @return simple class name and method name
-	 */
-	String defaultName() {
-		Class<?> type = implementingClass();
-		String simpleName = type.getSimpleName();
-		return (simpleName.isEmpty() ? ClassUtils.getShortName(type) : simpleName) + "." + this.method.getName();
-	}
-
-	/**
-	 * Return the class that must have the fallback method.
-	 * @return the class of the target, or the interface if the class is generated
-	 */
-	Class<?> implementingClass() {
-		return LockPlanSource.isGenerated(this.userClass) ? this.method.getDeclaringClass() : this.userClass;
-	}
-
-	/**
-	 * Check that a proxy can intercept this method.
-	 * @param reader creates the exceptions
-	 * @throws InvalidLockDefinitionException if it cannot
-	 */
-	void checkProxyable(AttributeReader reader) {
-		int modifiers = this.method.getModifiers();
-		boolean bySubclass = !LockPlanSource.isGenerated(this.userClass)
-				&& (this.classProxies || !isDeclaredByInterface());
-		if (Modifier.isPrivate(modifiers) || Modifier.isStatic(modifiers)) {
-			throw reader.invalid(
-					"The method is %s, and a proxy does not intercept it: it would run without the lock."
-						.formatted(Modifier.isPrivate(modifiers) ? "private" : "static"),
-					"Annotate a method that other beans call, or use LockOperations in the code.", null);
+		if (this.constantCall != null) {
+			return this.constantCall;
 		}
-		if (Modifier.isFinal(this.userClass.getModifiers()) && bySubclass) {
-			throw reader.invalid("Its class is final, so a proxy cannot be a subclass of it.",
-					"Remove final (in Kotlin, make the class open), or use LockOperations in the code.", null);
+		List<LockSpec> first = this.definitions.get(0).specs(invocation);
+		return (this.definitions.size() == 1 && first.size() == 1) ? new LockedCall(this, first, this.definitions)
+				: computeSeveralKeys(invocation, first);
+	}
+
+	private LockedCall computeSeveralKeys(MethodInvocation invocation, List<LockSpec> first) {
+		Map<String, LockSpec> specs = new TreeMap<>();
+		Map<String, LockDefinition> origins = new TreeMap<>();
+		for (int i = 0; i < this.definitions.size(); i++) {
+			LockDefinition definition = this.definitions.get(i);
+			for (LockSpec spec : (i == 0) ? first : definition.specs(invocation)) {
+				LockSpec other = specs.get(spec.key());
+				if (other == null || spec.permits() < other.permits()) {
+					specs.put(spec.key(), spec);
+					origins.put(spec.key(), definition);
+				}
+			}
 		}
-		if (Modifier.isFinal(modifiers) && bySubclass) {
-			throw reader.invalid(
-					"The method is final, and a proxy that is a subclass does not intercept it: it would run without "
-							+ "the lock.",
-					"Remove final (in Kotlin, make it open), annotate other methods instead of the type, or use "
-							+ "LockOperations in the code.",
-					null);
+		if (this.leaseParameter != null) {
+			this.leaseParameter.checkCount(specs.keySet(), invocation.getMethod());
 		}
-		if (bySubclass && !LockAnnotations.isInherited(this.method, this.userClass)) {
-			throw reader.invalid(
-					"The method is package-private, and a proxy of %s, which is in another package, does not intercept it: "
-						.formatted(this.userClass.getName()) + "it would run without the lock.",
-					"Make the method protected or public.", null);
-		}
+		return new LockedCall(this, List.copyOf(specs.values()), List.copyOf(origins.values()));
 	}
 
 	/**
-	 * Check that the container does not call this method itself, on the bean instead of
-	 * its proxy.
-	 * @param reader creates the exceptions
-	 * @throws InvalidLockDefinitionException if it does
+	 * Pass the leases to the method, if it has a parameter for them.
+	 * @param invocation the call
+	 * @param leases the leases, empty if the call runs without locks
 	 */
-	void checkCalledThroughProxy(AttributeReader reader) {
-		Class<?> declaring = ClassUtils.getInterfaceMethodIfPossible(this.method, this.userClass).getDeclaringClass();
-		if (declaring == InitializingBean.class || declaring == DisposableBean.class || LIFECYCLE_ANNOTATIONS.stream()
-			.anyMatch((type) -> AnnotatedElementUtils.isAnnotated(this.method, type))) {
-			throw reader.invalid(
-					"The container calls the method when it creates or destroys the bean, and not through the proxy: it "
-							+ "would run without the lock.",
-					"To run it after the start, write @EventListener(ApplicationReadyEvent.class). Otherwise, use "
-							+ "LockOperations in the code.",
-					null);
+	void passLeases(MethodInvocation invocation, List<LockLease> leases) {
+		if (this.leaseParameter != null) {
+			this.leaseParameter.pass(invocation, leases);
 		}
-	}
-
-	private boolean isDeclaredByInterface() {
-		return !ClassUtils.getInterfaceMethodIfPossible(this.method, this.userClass).equals(this.method);
-	}
-
-	/**
-	 * Return whether Spring runs the method on an executor.
-	 * @return whether it is asynchronous
-	 */
-	boolean isAsync() {
-		return AnnotatedElementUtils.hasAnnotation(this.method, Async.class)
-				|| AnnotatedElementUtils.hasAnnotation(this.method.getDeclaringClass(), Async.class);
-	}
-
-	/**
-	 * Return whether this is a suspending function of Kotlin.
-	 * @return whether it is
-	 */
-	boolean isSuspending() {
-		return KotlinDetector.isSuspendingFunction(this.method);
 	}
 
 }

@@ -1,15 +1,23 @@
 package io.distributedlock.interceptor;
 
+import java.io.InputStream;
+import java.io.Reader;
 import java.util.Arrays;
+import java.util.Collection;
+import java.util.Enumeration;
+import java.util.Iterator;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.Spliterator;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
+import java.util.stream.BaseStream;
+import java.util.stream.Stream;
 
 import io.distributedlock.InvalidLockDefinitionException;
 import org.jspecify.annotations.Nullable;
@@ -23,13 +31,16 @@ import org.springframework.util.ClassUtils;
 
 /**
  * The result of a locked method. It determines when the method has ended.
+ * <p>
+ * A <em>late</em> result does its work after the method has returned, when the lock is
+ * free again: a stream, an iterator, a function, or a future without callbacks. A method
+ * that declares one is refused.
  *
  * @param kind the kind of result
  * @param type the type that the method returns, with type variables resolved; that of the
  * Kotlin source for a suspending function
  * @param suspending whether the method is a suspending function
- * @param open whether a result may be {@link LateResults lazy} although its declared type
- * is not
+ * @param open whether a result may be late although its declared type is not
  * @param adapter converts the result to a publisher and back, null if the result is no
  * publisher or the method is a suspending function
  * @param empty the result of a skipped call. For a publisher, null stands for an empty
@@ -66,6 +77,26 @@ record LockedResult(Kind kind, Class<?> type, boolean suspending, boolean open, 
 			OptionalInt.empty(), OptionalLong.class, OptionalLong.empty(), OptionalDouble.class,
 			OptionalDouble.empty());
 
+	private static final Class<?>[] LATE_TYPES = { BaseStream.class, Iterator.class, Spliterator.class,
+			Enumeration.class, InputStream.class, Reader.class, Future.class };
+
+	/**
+	 * Given by name, as they may be missing.
+	 */
+	private static final Class<?>[] OPTIONAL_LATE_TYPES = Stream
+		.of("kotlin.sequences.Sequence", "kotlin.Lazy", "kotlin.Function",
+				"org.springframework.web.context.request.async.DeferredResult",
+				"org.springframework.web.context.request.async.WebAsyncTask",
+				"org.springframework.web.servlet.mvc.method.annotation.ResponseBodyEmitter")
+		.map(LockedResult::load)
+		.filter((type) -> type != Void.class)
+		.toArray(Class<?>[]::new);
+
+	/**
+	 * Enough for types in practice, and a limit for types that contain themselves.
+	 */
+	private static final int MAX_DEPTH = 4;
+
 	/**
 	 * When a method has ended.
 	 */
@@ -98,38 +129,31 @@ record LockedResult(Kind kind, Class<?> type, boolean suspending, boolean open, 
 	 * @throws InvalidLockDefinitionException if the end of the method cannot be
 	 * determined
 	 */
-	static LockedResult of(LockedMethod method, AttributeReader reader) {
+	static LockedResult of(TargetMethod method, AttributeReader reader) {
 		Class<?> type = method.returnType();
 		ResolvableType declared = method.genericReturnType();
 		if (method.isSuspending()) {
 			checkCoroutines(reader);
-			checkNotLate(isPublisher(type) ? LateResults.findInside(declared) : LateResults.find(declared), reader);
+			checkNotLate(isPublisher(type) ? findLateInside(declared) : findLate(declared), reader);
 			return new LockedResult(Kind.PUBLISHER, type, true, false, null, null);
 		}
 		if (CompletionStage.class.isAssignableFrom(type) || (Future.class.isAssignableFrom(type) && method.isAsync())) {
 			checkFuture(type, reader);
-			checkNotLate(LateResults.findInside(declared), reader);
+			checkNotLate(findLateInside(declared), reader);
 			return new LockedResult(Kind.FUTURE, type, false, false, null,
 					CompletableFuture.completedFuture(EMPTY.get(method.contentType())));
 		}
 		if (isPublisher(type)) {
 			ReactiveAdapter adapter = checkedAdapter(type, reader);
-			checkNotLate(LateResults.findInside(declared), reader);
+			checkNotLate(findLateInside(declared), reader);
 			return new LockedResult(Kind.PUBLISHER, type, false, false, adapter, null);
 		}
-		checkNotLate(LateResults.find(declared), reader);
-		return new LockedResult(Kind.VALUE, type, false, LateResults.mayBe(type), null, EMPTY.get(type));
+		checkNotLate(findLate(declared), reader);
+		return new LockedResult(Kind.VALUE, type, false, mayBeLate(type), null, EMPTY.get(type));
 	}
 
-	private static void checkNotLate(@Nullable Class<?> late, AttributeReader reader) {
-		if (late != null) {
-			throw reader.invalid(
-					"The method returns a %s, which does its work when the method has returned and the lock is free again."
-						.formatted(late.getName()),
-					Future.class.isAssignableFrom(late) ? "Return a CompletableFuture, or make the method @Async."
-							: "Return its content, such as a List, or lock the method that uses it.",
-					null);
-		}
+	boolean isFuture() {
+		return this.kind == Kind.FUTURE;
 	}
 
 	/**
@@ -195,7 +219,7 @@ record LockedResult(Kind kind, Class<?> type, boolean suspending, boolean open, 
 	 * @param reader creates the exceptions
 	 * @throws InvalidLockDefinitionException if there is no empty result
 	 */
-	void checkSkippable(String attribute, LockedMethod method, AttributeReader reader) {
+	void checkSkippable(String attribute, TargetMethod method, AttributeReader reader) {
 		if (!hasEmpty(method)) {
 			throw reader.invalid(
 					"%s is SKIP, but the method returns %s, which has no empty value.".formatted(attribute, this.type),
@@ -203,12 +227,104 @@ record LockedResult(Kind kind, Class<?> type, boolean suspending, boolean open, 
 		}
 	}
 
-	private boolean hasEmpty(LockedMethod method) {
+	private boolean hasEmpty(TargetMethod method) {
 		if (this.adapter != null) {
 			return this.adapter.supportsEmpty();
 		}
 		return this.type == void.class || this.empty != null || (this.suspending && isPublisher(this.type))
 				|| (!this.type.isPrimitive() && Nullness.forMethodReturnType(method.method()) != Nullness.NON_NULL);
+	}
+
+	/**
+	 * Return whether a returned value is late although its declared type is not.
+	 * @param value the value
+	 * @return whether it does its work too late
+	 */
+	boolean isLateValue(Object value) {
+		Class<?> actual = value.getClass();
+		return this.open && (isAny(LATE_TYPES, actual) || isAny(OPTIONAL_LATE_TYPES, actual) || actual.isHidden()
+				|| (value instanceof Iterable && !(value instanceof Collection)));
+	}
+
+	private static void checkNotLate(@Nullable Class<?> late, AttributeReader reader) {
+		if (late != null) {
+			throw reader.invalid(
+					"The method returns a %s, which does its work when the method has returned and the lock is free again."
+						.formatted(late.getName()),
+					Future.class.isAssignableFrom(late) ? "Return a CompletableFuture, or make the method @Async."
+							: "Return its content, such as a List, or lock the method that uses it.",
+					null);
+		}
+	}
+
+	/**
+	 * Find a late type in the return type of a method: the type itself or one of its
+	 * arguments, as in {@code ResponseEntity<StreamingResponseBody>}.
+	 */
+	private static @Nullable Class<?> findLate(ResolvableType declared) {
+		Class<?> type = declared.resolve();
+		return (type != null && isLate(type)) ? type : findLateInside(declared, 1);
+	}
+
+	/**
+	 * Find a late type in the type that a future or publisher yields.
+	 */
+	private static @Nullable Class<?> findLateInside(ResolvableType declared) {
+		return findLateInside(declared, 1);
+	}
+
+	private static @Nullable Class<?> findLateInside(ResolvableType declared, int depth) {
+		for (ResolvableType argument : declared.getGenerics()) {
+			Class<?> type = argument.resolve();
+			if (type == null || declared.resolve() == Class.class || depth > MAX_DEPTH) {
+				continue;
+			}
+			if (isLate(type) || adapter(type) != null) {
+				return type;
+			}
+			Class<?> inside = findLateInside(argument, depth + 1);
+			if (inside != null) {
+				return inside;
+			}
+		}
+		return null;
+	}
+
+	/**
+	 * Return whether a type does its work too late. An iterable that must be closed reads
+	 * its elements one by one, like the cursors of MyBatis.
+	 */
+	private static boolean isLate(Class<?> type) {
+		return isAny(LATE_TYPES, type) || isAny(OPTIONAL_LATE_TYPES, type)
+				|| (Iterable.class.isAssignableFrom(type) && AutoCloseable.class.isAssignableFrom(type))
+				|| (type.isAnnotationPresent(FunctionalInterface.class) && !Iterable.class.isAssignableFrom(type));
+	}
+
+	private static boolean isAny(Class<?>[] types, Class<?> type) {
+		for (Class<?> each : types) {
+			if (each.isAssignableFrom(type)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/**
+	 * Return whether results may do their work too late although the declared type is not
+	 * a late one.
+	 */
+	private static boolean mayBeLate(Class<?> declared) {
+		return declared.isInterface() ? declared.isAssignableFrom(Stream.class) || declared == Iterable.class
+				: declared == Object.class;
+	}
+
+	private static Class<?> load(String name) {
+		try {
+			return ClassUtils.forName(name, CLASS_LOADER);
+		}
+		catch (ClassNotFoundException | LinkageError ex) {
+			return Void.class;
+		}
 	}
 
 }

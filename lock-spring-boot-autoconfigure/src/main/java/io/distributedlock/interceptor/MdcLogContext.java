@@ -13,9 +13,10 @@ import org.slf4j.MDC;
 
 /**
  * Puts keys, names and fencing tokens of the locks into the mapped diagnostic context of
- * SLF4J. The values of several locks are in one text, in the order of their keys.
+ * SLF4J. The values of several locks are in one text, in the order of their keys. Loaded
+ * only if it is used, as SLF4J is optional.
  */
-final class MdcLogContext implements LogContext {
+final class MdcLogContext {
 
 	static final String KEY = "lock.key";
 
@@ -28,9 +29,13 @@ final class MdcLogContext implements LogContext {
 	 */
 	private static final int MAX_LOCKS = 10;
 
-	@Override
-	public @Nullable Object proceed(MethodInvocation invocation, Object held) throws Throwable {
-		List<LockLease> leases = CallerLocks.all(held).asList();
+	private MdcLogContext() {
+	}
+
+	/**
+	 * Run a method with its locks in the context, and restore the previous context.
+	 */
+	static @Nullable Object proceed(MethodInvocation invocation, List<LockLease> leases) throws Throwable {
 		String outerKey = MDC.get(KEY);
 		String outerName = MDC.get(NAME);
 		String outerToken = MDC.get(FENCING_TOKEN);

@@ -21,40 +21,43 @@ import org.springframework.util.function.SingletonSupplier;
  * subscription, which holds the locks until it ends. Blocks no thread. Loaded only if
  * Reactor is present.
  */
-final class PublisherExecution implements LockExecution {
+final class PublisherExecution {
 
 	private final SingletonSupplier<LockOperations> lockOperations;
 
+	private final LockFailures failures;
+
 	private final @Nullable LockScopes scopes;
 
-	PublisherExecution(SingletonSupplier<LockOperations> lockOperations, @Nullable LockScopes scopes) {
+	PublisherExecution(SingletonSupplier<LockOperations> lockOperations, LockFailures failures,
+			@Nullable LockScopes scopes) {
 		this.lockOperations = lockOperations;
+		this.failures = failures;
 		this.scopes = scopes;
 	}
 
-	@Override
-	public Object run(MethodInvocation invocation, LockCall call) {
-		LockedResult result = call.plan().result();
+	Object run(MethodInvocation invocation, LockedCall call) {
+		LockedResult result = call.method().result();
 		ReactiveAdapter adapter = result.adapter();
 		Publisher<?> publisher = result.isMany() ? many(invocation, call, adapter) : one(invocation, call, adapter);
 		return (adapter != null) ? adapter.fromPublisher(publisher) : publisher;
 	}
 
-	private Mono<Object> one(MethodInvocation invocation, LockCall call, @Nullable ReactiveAdapter adapter) {
+	private Mono<Object> one(MethodInvocation invocation, LockedCall call, @Nullable ReactiveAdapter adapter) {
 		return Mono.deferContextual((context) -> Mono.usingWhen(acquire(invocation, call, context), (locks) -> {
 			Mono<Object> body = Mono.fromDirect(body(locks, invocation, call, adapter));
 			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
 		}, PublisherExecution::release, (locks, failure) -> release(locks), PublisherExecution::release));
 	}
 
-	private Flux<Object> many(MethodInvocation invocation, LockCall call, @Nullable ReactiveAdapter adapter) {
+	private Flux<Object> many(MethodInvocation invocation, LockedCall call, @Nullable ReactiveAdapter adapter) {
 		return Flux.deferContextual((context) -> Flux.usingWhen(acquire(invocation, call, context), (locks) -> {
 			Flux<Object> body = Flux.from(body(locks, invocation, call, adapter));
 			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
 		}, PublisherExecution::release, (locks, failure) -> release(locks), PublisherExecution::release));
 	}
 
-	private Mono<SubscriptionLocks> acquire(MethodInvocation invocation, LockCall call, ContextView context) {
+	private Mono<SubscriptionLocks> acquire(MethodInvocation invocation, LockedCall call, ContextView context) {
 		LockScope scope = (this.scopes != null) ? this.scopes.find(context) : null;
 		boolean keep = this.scopes != null && scope != null && this.scopes.keepLocksOf(invocation);
 		return SubscriptionLocks.acquire(this.lockOperations.obtain(), call, context, scope, keep);
@@ -64,13 +67,14 @@ final class PublisherExecution implements LockExecution {
 		return Mono.fromCompletionStage(locks.release());
 	}
 
-	private static Publisher<Object> body(SubscriptionLocks locks, MethodInvocation invocation, LockCall call,
+	private Publisher<Object> body(SubscriptionLocks locks, MethodInvocation invocation, LockedCall call,
 			@Nullable ReactiveAdapter adapter) {
 		MethodInvocation own = (invocation instanceof ProxyMethodInvocation proxied) ? proxied.invocableClone()
 				: invocation;
 		try {
 			LockException reason = locks.reason();
-			return publisher((reason != null) ? call.withoutLocks(reason, own) : proceed(locks, own, call), adapter);
+			return publisher((reason != null) ? this.failures.handle(reason, own, call) : proceed(locks, own, call),
+					adapter);
 		}
 		catch (Throwable ex) {
 			return Mono.error(ex);
@@ -81,10 +85,10 @@ final class PublisherExecution implements LockExecution {
 	 * Proceed on the current thread, which may not be that of the caller. Inner AspectJ
 	 * advice expects to find the call on its own thread.
 	 */
-	private static @Nullable Object proceed(SubscriptionLocks locks, MethodInvocation invocation, LockCall call)
+	private static @Nullable Object proceed(SubscriptionLocks locks, MethodInvocation invocation, LockedCall call)
 			throws Throwable {
-		if (call.takesLeases()) {
-			call.passLeases(invocation, locks.leases());
+		if (call.method().leaseParameter() != null) {
+			call.method().passLeases(invocation, locks.leases());
 		}
 		return ExposeInvocationInterceptor.INSTANCE.invoke(invocation);
 	}

@@ -15,7 +15,7 @@ import io.distributedlock.ReleaseOutcome;
  * @param hold the hold of the subscription
  * @param lease the lease that all holds have in common
  */
-record SubscriptionLease(SharedHold hold, LockLease lease) implements LockLease {
+record SubscriptionLease(ReactiveHold hold, LockLease lease) implements LockLease {
 
 	@Override
 	public String key() {

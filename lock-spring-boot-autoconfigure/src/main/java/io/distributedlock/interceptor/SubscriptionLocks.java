@@ -30,6 +30,8 @@ import reactor.core.scheduler.Schedulers;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
+import org.springframework.util.Assert;
+
 /**
  * The locks of one subscription to a publisher. They belong to no thread. Inner
  * subscriptions find them in their context, and enter them again.
@@ -45,12 +47,12 @@ final class SubscriptionLocks {
 
 	private final LockOperations operations;
 
-	private final LockCall call;
+	private final LockedCall call;
 
 	/**
 	 * The holds of outer subscriptions, by the keys of the locks.
 	 */
-	private final Map<String, SharedHold> outer;
+	private final Map<String, ReactiveHold> outer;
 
 	private final @Nullable LockScope scope;
 
@@ -63,11 +65,11 @@ final class SubscriptionLocks {
 	 * The holds of this subscription, in the order in which it entered the locks, or null
 	 * after the release.
 	 */
-	private final AtomicReference<@Nullable List<SharedHold>> held = new AtomicReference<>(List.of());
+	private final AtomicReference<@Nullable List<ReactiveHold>> held = new AtomicReference<>(List.of());
 
 	private volatile @Nullable LockException reason;
 
-	private SubscriptionLocks(LockOperations operations, LockCall call, Map<String, SharedHold> outer,
+	private SubscriptionLocks(LockOperations operations, LockedCall call, Map<String, ReactiveHold> outer,
 			@Nullable LockScope scope, boolean keep) {
 		this.operations = operations;
 		this.call = call;
@@ -86,9 +88,9 @@ final class SubscriptionLocks {
 	 * @return the locks, which the caller must release, or the reason why they are not
 	 * held
 	 */
-	static Mono<SubscriptionLocks> acquire(LockOperations operations, LockCall call, ContextView context,
+	static Mono<SubscriptionLocks> acquire(LockOperations operations, LockedCall call, ContextView context,
 			@Nullable LockScope scope, boolean keep) {
-		Map<String, SharedHold> outer = context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
+		Map<String, ReactiveHold> outer = context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
 		return Mono.create((sink) -> new SubscriptionLocks(operations, call, outer, scope, keep).acquire(sink));
 	}
 
@@ -114,7 +116,7 @@ final class SubscriptionLocks {
 	 * one.
 	 */
 	private LockException ofAll(LockException failure) {
-		return (failure instanceof LockNotAcquiredException busy && this.call.requests().size() > 1)
+		return (failure instanceof LockNotAcquiredException busy && this.call.specs().size() > 1)
 				? new LockNotAcquiredException(busy.getKey(), Duration.ofNanos(System.nanoTime() - this.start),
 						busy.getHolder())
 				: failure;
@@ -128,7 +130,7 @@ final class SubscriptionLocks {
 		List<Mono<Void>> acquisitions = new ArrayList<>();
 		List<LockSpec> missing = new ArrayList<>();
 		for (LockSpec spec : this.call.specs()) {
-			SharedHold around = around(spec);
+			ReactiveHold around = around(spec);
 			if (around != null) {
 				acquisitions.add(enter(around, spec));
 			}
@@ -146,8 +148,8 @@ final class SubscriptionLocks {
 		return acquisitions;
 	}
 
-	private @Nullable SharedHold around(LockSpec spec) {
-		SharedHold hold = this.outer.get(spec.key());
+	private @Nullable ReactiveHold around(LockSpec spec) {
+		ReactiveHold hold = this.outer.get(spec.key());
 		if (hold != null || this.scope == null) {
 			return hold;
 		}
@@ -157,7 +159,7 @@ final class SubscriptionLocks {
 		return this.scope.hold(spec.key());
 	}
 
-	private Mono<Void> enter(SharedHold around, LockSpec spec) {
+	private Mono<Void> enter(ReactiveHold around, LockSpec spec) {
 		return Mono.create((sink) -> {
 			CompletableFuture<LockLease> acquisition = around.acquire(this.operations, inTime(spec));
 			boolean waits = !acquisition.isDone();
@@ -189,8 +191,8 @@ final class SubscriptionLocks {
 		}));
 	}
 
-	private SharedHold outermost(LockLease lease) {
-		return SharedHold.outermost(lease, this.call.request(lease.key()).orElseThrow().spec());
+	private ReactiveHold outermost(LockLease lease) {
+		return ReactiveHold.outermost(lease, this.call.spec(lease.key()));
 	}
 
 	private static <T> void follow(CompletionStage<T> acquisition, MonoSink<Void> sink, Consumer<T> acquired) {
@@ -210,9 +212,9 @@ final class SubscriptionLocks {
 		});
 	}
 
-	private void add(List<SharedHold> entered) {
-		List<SharedHold> before;
-		List<SharedHold> after;
+	private void add(List<ReactiveHold> entered) {
+		List<ReactiveHold> before;
+		List<ReactiveHold> after;
 		do {
 			before = this.held.get();
 			if (before == null) {
@@ -234,18 +236,20 @@ final class SubscriptionLocks {
 	}
 
 	/**
-	 * Return the lease or leases.
-	 * @return a {@link LockLease} or {@link LockLeases}, in the order of the keys
+	 * Return the leases for the method.
+	 * @return the leases, in the order of the keys
 	 */
-	Object leases() {
-		Map<String, SharedHold> byKey = byKey(Map.of());
+	List<LockLease> leases() {
+		Map<String, ReactiveHold> byKey = byKey(Map.of());
 		List<LockLease> leases = this.call.specs()
 			.stream()
 			.map((spec) -> byKey.get(spec.key()))
 			.filter((hold) -> hold != null)
-			.map(SharedHold::ownLease)
+			.map(ReactiveHold::ownLease)
 			.toList();
-		return (leases.size() == 1) ? leases.get(0) : LockLeases.of(leases);
+		// After a cancellation there are none, and the method must not run
+		Assert.notEmpty(leases, "'leases' must not be empty");
+		return leases;
 	}
 
 	/**
@@ -257,14 +261,14 @@ final class SubscriptionLocks {
 		return context.put(CONTEXT_KEY, byKey(this.outer));
 	}
 
-	private Map<String, SharedHold> byKey(Map<String, SharedHold> others) {
-		Map<String, SharedHold> byKey = new HashMap<>(others);
+	private Map<String, ReactiveHold> byKey(Map<String, ReactiveHold> others) {
+		Map<String, ReactiveHold> byKey = new HashMap<>(others);
 		heldNow().forEach((hold) -> byKey.put(hold.lease().lease().key(), hold));
 		return byKey;
 	}
 
-	private List<SharedHold> heldNow() {
-		List<SharedHold> current = this.held.get();
+	private List<ReactiveHold> heldNow() {
+		List<ReactiveHold> current = this.held.get();
 		return (current != null) ? current : List.of();
 	}
 
@@ -273,11 +277,11 @@ final class SubscriptionLocks {
 	 * @param reaction the reaction, which must not block its thread
 	 */
 	void onLost(Consumer<LockLostException> reaction) {
-		List<SharedHold> holds = heldNow();
-		for (SharedHold hold : holds) {
+		List<ReactiveHold> holds = heldNow();
+		for (ReactiveHold hold : holds) {
 			String key = hold.lease().lease().key();
 			if (this.call.endsWhenLost(key)) {
-				hold.lease().onLost(this, () -> reaction.accept(LockCall.lost(key)));
+				hold.lease().onLost(this, () -> reaction.accept(LockedCall.lost(key)));
 			}
 		}
 		if (this.held.get() == null) {
@@ -303,11 +307,11 @@ final class SubscriptionLocks {
 	}
 
 	private CompletionStage<?> leave(boolean used) {
-		List<SharedHold> last = this.held.getAndSet(null);
+		List<ReactiveHold> last = this.held.getAndSet(null);
 		return (last != null) ? leaveAll(last, used) : CompletableFuture.completedStage(null);
 	}
 
-	private CompletionStage<?> leaveAll(List<SharedHold> holds, boolean used) {
+	private CompletionStage<?> leaveAll(List<ReactiveHold> holds, boolean used) {
 		CompletableFuture<?>[] left = new CompletableFuture<?>[holds.size()];
 		for (int i = holds.size() - 1; i >= 0; i--) {
 			holds.get(i).lease().forget(this);

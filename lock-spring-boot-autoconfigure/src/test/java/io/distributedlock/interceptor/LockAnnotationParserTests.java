@@ -38,6 +38,7 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.MapConfigurationPropertySource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.expression.EvaluationContext;
 import org.springframework.expression.ParseException;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.util.PropertyPlaceholderHelper;
@@ -48,8 +49,8 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.mockito.Mockito.mock;
 
 /**
- * Tests for {@link LockAnnotationParser}, {@link LockKeyExpressionParser} and
- * {@link LockedMethod}: the meaning of annotations, and the refusal of invalid ones.
+ * Tests for {@link LockAnnotationParser}, {@link LockKeyExpression} and
+ * {@link TargetMethod}: the meaning of annotations, and the refusal of invalid ones.
  */
 class LockAnnotationParserTests {
 
@@ -99,7 +100,7 @@ class LockAnnotationParserTests {
 	@ParameterizedTest
 	@ValueSource(classes = { ListOfOneKeyWithLease.class, ConcatenatedKeyWithLease.class })
 	void oneKeyNeedsOneLease(Class<?> type) {
-		assertThat(source(true).hasLocks(type)).isTrue();
+		assertThat(methods(true).hasLocks(type)).isTrue();
 	}
 
 	/**
@@ -233,7 +234,7 @@ class LockAnnotationParserTests {
 
 	@Test
 	void acceptsPositionWhenClassFileHasNoParameterNames() {
-		assertThat(source(true).hasLocks(withoutParameterNames("#p0 + ':' + #a1"))).isTrue();
+		assertThat(methods(true).hasLocks(withoutParameterNames("#p0 + ':' + #a1"))).isTrue();
 	}
 
 	@Test
@@ -275,7 +276,7 @@ class LockAnnotationParserTests {
 
 	@Test
 	void acceptsExpressionsWithKnownMembers() {
-		assertThat(source(true).hasLocks(Accepted.class)).isTrue();
+		assertThat(methods(true).hasLocks(Accepted.class)).isTrue();
 	}
 
 	@Test
@@ -295,11 +296,11 @@ class LockAnnotationParserTests {
 
 	@Test
 	void acceptsFinalMethodOfInterfaceWhenProxiesImplementInterfaces() throws Exception {
-		assertThat(source(false).hasLocks(FinalCall.class)).isTrue();
+		assertThat(methods(false).hasLocks(FinalCall.class)).isTrue();
 		assertThatExceptionOfType(InvalidLockDefinitionException.class)
-			.isThrownBy(() -> source(true).hasLocks(FinalCall.class));
+			.isThrownBy(() -> methods(true).hasLocks(FinalCall.class));
 		assertThatExceptionOfType(InvalidLockDefinitionException.class)
-			.isThrownBy(() -> source(false).hasLocks(FinalMethod.class));
+			.isThrownBy(() -> methods(false).hasLocks(FinalMethod.class));
 	}
 
 	@Test
@@ -317,7 +318,7 @@ class LockAnnotationParserTests {
 
 	@Test
 	void acceptsAnnotatedClassWithMethodThatTheContainerCalls() throws Exception {
-		assertThat(source(true).hasLocks(AnnotatedInitialized.class)).isTrue();
+		assertThat(methods(true).hasLocks(AnnotatedInitialized.class)).isTrue();
 	}
 
 	@Test
@@ -326,7 +327,7 @@ class LockAnnotationParserTests {
 			assertThat(ex.getProblem()).startsWith("The method is package-private, and a proxy of ");
 			assertThat(ex.getAction()).isEqualTo("Make the method protected or public.");
 		});
-		assertThat(source(true).hasLocks(AnnotatedOtherPackage.class)).isTrue();
+		assertThat(methods(true).hasLocks(AnnotatedOtherPackage.class)).isTrue();
 	}
 
 	@Test
@@ -337,7 +338,7 @@ class LockAnnotationParserTests {
 
 	@Test
 	void acceptsSkipWithoutResult() {
-		assertThat(source(true).hasLocks(SkippedVoid.class)).isTrue();
+		assertThat(methods(true).hasLocks(SkippedVoid.class)).isTrue();
 	}
 
 	@Test
@@ -345,8 +346,8 @@ class LockAnnotationParserTests {
 		this.overrides = Map.of("orders",
 				new LockOverride(true, Duration.ofSeconds(1), Duration.ofSeconds(2), true, Duration.ofSeconds(9),
 						Duration.ofSeconds(4), false, 7, OnContention.SKIP, OnStoreFailure.SKIP, OnLost.NOTIFY));
-		LockRequest request = request(EverythingSet.class);
-		assertThat(request.spec()).isEqualTo(LockSpec.of("orders")
+		LockedCall call = call(EverythingSet.class);
+		assertThat(call.specs().get(0)).isEqualTo(LockSpec.of("orders")
 			.withTtl(Duration.ofSeconds(1))
 			.withWaitTime(Duration.ofSeconds(2))
 			.withRenew(true)
@@ -354,15 +355,17 @@ class LockAnnotationParserTests {
 			.withMinHold(Duration.ofSeconds(4))
 			.withPermits(7)
 			.withReentrant(false));
-		assertThat(request.policies()).isEqualTo(new LockPolicies(OnContention.SKIP, null, OnStoreFailure.SKIP));
+		assertThat(call.definitions().get(0))
+			.extracting(LockDefinition::onContention, LockDefinition::fallback, LockDefinition::onStoreFailure)
+			.containsExactly(OnContention.SKIP, null, OnStoreFailure.SKIP);
 	}
 
 	@Test
 	void emptyConfigurationDoesNotChangeTheAnnotation() {
-		LockRequest request = request(EverythingSet.class);
+		LockedCall call = call(EverythingSet.class);
 		this.overrides = Map.of("orders", LockOverride.NONE, "other", override("ttl", "1s"));
-		assertThat(request(EverythingSet.class)).isEqualTo(request);
-		assertThat(request.spec()).isEqualTo(LockSpec.of("orders")
+		assertThat(call(EverythingSet.class).definitions()).isEqualTo(call.definitions());
+		assertThat(call.specs().get(0)).isEqualTo(LockSpec.of("orders")
 			.withTtl(Duration.ofSeconds(20))
 			.withWaitTime(Duration.ofSeconds(30))
 			.withRenew(false)
@@ -372,8 +375,9 @@ class LockAnnotationParserTests {
 			.withPermits(3)
 			.withReentrant(false)
 			.withOnLost(OnLost.INTERRUPT));
-		assertThat(request.policies())
-			.isEqualTo(new LockPolicies(OnContention.THROW, null, OnStoreFailure.PROCEED_UNLOCKED));
+		assertThat(call.definitions().get(0))
+			.extracting(LockDefinition::onContention, LockDefinition::fallback, LockDefinition::onStoreFailure)
+			.containsExactly(OnContention.THROW, null, OnStoreFailure.PROCEED_UNLOCKED);
 	}
 
 	@ParameterizedTest
@@ -407,14 +411,13 @@ class LockAnnotationParserTests {
 	@Test
 	void disabledLockIsNotTaken() throws Exception {
 		this.overrides = Map.of("orders", override("enabled", "false"));
-		LockPlanSource source = source(true);
-		assertThat(source.hasLocks(EverythingSet.class)).isTrue();
-		assertThat(source.getPlan(EverythingSet.class.getDeclaredMethod("run"), EverythingSet.class).isDisabled())
+		LockedMethods methods = methods(true);
+		assertThat(methods.hasLocks(EverythingSet.class)).isTrue();
+		assertThat(methods.find(EverythingSet.class.getDeclaredMethod("run"), EverythingSet.class).isDisabled())
 			.isTrue();
-		LockPlan plan = source.getPlan(TwoNames.class.getDeclaredMethod("run"), TwoNames.class);
-		assertThat(plan.isDisabled()).isFalse();
-		assertThat(plan.prepare(mock(MethodInvocation.class), new LockFailures(() -> null, List::of)).specs())
-			.extracting(LockSpec::key)
+		LockedMethod locked = methods.find(TwoNames.class.getDeclaredMethod("run"), TwoNames.class);
+		assertThat(locked.isDisabled()).isFalse();
+		assertThat(locked.computeKeys(mock(MethodInvocation.class)).specs()).extracting(LockSpec::key)
 			.containsExactly("invoices");
 	}
 
@@ -428,10 +431,10 @@ class LockAnnotationParserTests {
 		});
 		assertThatDefinitionIsRefused(LongMinHold.class)
 			.satisfies((ex) -> assertThat(ex.getProblem()).startsWith("Its minHold is PT20S, but"));
-		assertThat(source(true).hasLocks(LongTtlButShortMaxHold.class)).isTrue();
+		assertThat(methods(true).hasLocks(LongTtlButShortMaxHold.class)).isTrue();
 		this.maxTtl = Duration.ofSeconds(20);
-		assertThat(source(true).hasLocks(LongTtl.class)).isTrue();
-		assertThat(source(true).hasLocks(LongMinHold.class)).isTrue();
+		assertThat(methods(true).hasLocks(LongTtl.class)).isTrue();
+		assertThat(methods(true).hasLocks(LongMinHold.class)).isTrue();
 	}
 
 	@Test
@@ -479,29 +482,28 @@ class LockAnnotationParserTests {
 			assertThat(ex.getAction())
 				.isEqualTo("Remove final (in Kotlin, make the class open), or use LockOperations in the code.");
 		});
-		assertThat(source(false).hasLocks(FinalCallable.class)).isTrue();
+		assertThat(methods(false).hasLocks(FinalCallable.class)).isTrue();
 		assertThatExceptionOfType(InvalidLockDefinitionException.class)
-			.isThrownBy(() -> source(true).hasLocks(FinalCallable.class));
+			.isThrownBy(() -> methods(true).hasLocks(FinalCallable.class));
 	}
 
 	@Test
 	@ExtendWith(OutputCaptureExtension.class)
 	void lenientSourceLetsTheCallsOfABrokenMethodFail(CapturedOutput output) throws Exception {
 		this.lenient = true;
-		LockPlanSource source = source(true);
-		assertThat(source.hasLocks(SecondMethodIsWrong.class)).isTrue();
+		LockedMethods methods = methods(true);
+		assertThat(methods.hasLocks(SecondMethodIsWrong.class)).isTrue();
 		assertThat(output).containsOnlyOnce("SecondMethodIsWrong.second(): ")
 			.contains("Until then, each call of the method fails.");
-		LockPlan plan = source.getPlan(SecondMethodIsWrong.class.getDeclaredMethod("second"),
+		LockedMethod locked = methods.find(SecondMethodIsWrong.class.getDeclaredMethod("second"),
 				SecondMethodIsWrong.class);
-		assertThat(plan.isDisabled()).isFalse();
-		LockFailures failures = new LockFailures(() -> null, List::of);
+		assertThat(locked.isDisabled()).isFalse();
 		MethodInvocation invocation = mock(MethodInvocation.class);
-		assertThatExceptionOfType(InvalidLockDefinitionException.class)
-			.isThrownBy(() -> plan.prepare(invocation, failures))
+		assertThatExceptionOfType(InvalidLockDefinitionException.class).isThrownBy(() -> locked.computeKeys(invocation))
 			.satisfies((ex) -> assertThat(ex.getLocation()).endsWith(".second()"));
-		LockPlan sound = source.getPlan(SecondMethodIsWrong.class.getDeclaredMethod("run"), SecondMethodIsWrong.class);
-		assertThat(sound.prepare(invocation, failures).specs()).hasSize(1);
+		LockedMethod sound = methods.find(SecondMethodIsWrong.class.getDeclaredMethod("run"),
+				SecondMethodIsWrong.class);
+		assertThat(sound.computeKeys(invocation).specs()).hasSize(1);
 	}
 
 	@ParameterizedTest
@@ -513,39 +515,35 @@ class LockAnnotationParserTests {
 
 	@Test
 	void describesDefinition() throws Exception {
-		assertThat(source(true).getPlan(Seconds.class.getDeclaredMethod("run"), Seconds.class).definitions())
+		assertThat(methods(true).find(Seconds.class.getDeclaredMethod("run"), Seconds.class).definitions())
 			.singleElement()
 			.hasToString("@DistributedLock 'Seconds.run' on " + Seconds.class.getName() + ".run()");
 	}
 
 	private ThrowableAssertAlternative<InvalidLockDefinitionException> assertThatDefinitionIsRefused(Class<?> type) {
 		return assertThatExceptionOfType(InvalidLockDefinitionException.class)
-			.isThrownBy(() -> source(true).hasLocks(type));
+			.isThrownBy(() -> methods(true).hasLocks(type));
 	}
 
 	private LockSpec spec(Class<?> type) {
-		return request(type).spec();
+		return call(type).specs().get(0);
 	}
 
-	private LockRequest request(Class<?> type) {
-		LockPlanSource source = source(true);
-		assertThat(source.hasLocks(type)).isTrue();
+	private LockedCall call(Class<?> type) {
+		LockedMethods methods = methods(true);
+		assertThat(methods.hasLocks(type)).isTrue();
 		Method method = ReflectionUtils.findMethod(type, "run");
 		assertThat(method).isNotNull();
-		return source.getPlan(method, type)
-			.prepare(mock(MethodInvocation.class), new LockFailures(() -> null, List::of))
-			.requests()
-			.get(0);
+		return methods.find(method, type).computeKeys(mock(MethodInvocation.class));
 	}
 
-	private LockPlanSource source(boolean classProxies) {
+	private LockedMethods methods(boolean classProxies) {
 		PropertyPlaceholderHelper helper = new PropertyPlaceholderHelper("${", "}", ":", null, false);
-		LockKeyExpressionParser keyParser = new LockKeyExpressionParser(new SpelExpressionParser(),
-				LockEvaluationContext.shared(new DefaultListableBeanFactory()));
+		EvaluationContext context = LockEvaluationContext.shared(new DefaultListableBeanFactory());
 		LockAnnotationParser parser = new LockAnnotationParser(
 				(value) -> value.equals(LENIENT) ? value : helper.replacePlaceholders(value, this.properties::get),
-				keyParser, new LockOverrides(this.overrides), new LockLimits(this.maxTtl));
-		return new LockPlanSource(parser, classProxies, this.lenient, Stream::empty);
+				new SpelExpressionParser(), context, new LockOverrides(this.overrides), this.maxTtl);
+		return new LockedMethods(parser, classProxies, this.lenient, Stream::empty);
 	}
 
 	/**

@@ -34,7 +34,7 @@ class LockAttributesTests {
 	@ParameterizedTest
 	@MethodSource("attributes")
 	void attributeIsPartOfASpecificationOrAPolicy(String attribute) {
-		assertThat(Stream.of(LockSpec.class, LockPolicies.class).flatMap((type) -> Arrays.stream(type.getMethods())))
+		assertThat(Stream.of(LockSpec.class, LockDefinition.class).flatMap((type) -> Arrays.stream(type.getMethods())))
 			.extracting(Method::getName)
 			.containsAnyOf(attribute, "is" + StringUtils.capitalize(attribute),
 					"with" + StringUtils.capitalize(attribute));

@@ -267,12 +267,12 @@ class LockInterceptorTests {
 
 		};
 		EvaluationContext context = LockEvaluationContext.shared(new DefaultListableBeanFactory());
-		LockAnnotationParser annotationParser = new LockAnnotationParser((value) -> value,
-				new LockKeyExpressionParser(parser, context), new LockOverrides(Map.of()), new LockLimits(null));
-		LockPlanSource source = new LockPlanSource(annotationParser, true, false, Stream::empty);
+		LockAnnotationParser annotationParser = new LockAnnotationParser((value) -> value, parser, context,
+				new LockOverrides(Map.of()), null);
+		LockedMethods methods = new LockedMethods(annotationParser, true, false, Stream::empty);
 		ProxyFactory factory = new ProxyFactory(new Orders(this.locks));
 		factory.setProxyTargetClass(true);
-		factory.addAdvice(this.locks.interceptor(source, FAILURES));
+		factory.addAdvice(this.locks.interceptor(methods, FAILURES));
 		Orders proxy = (Orders) factory.getProxy();
 		for (int i = 0; i < 100; i++) {
 			proxy.transfer("a", "b" + i);
@@ -283,8 +283,8 @@ class LockInterceptorTests {
 
 	@Test
 	void refusesCallWhoseLockIsNotKnown() throws Exception {
-		LockPlanSourcePointcut pointcut = (LockPlanSourcePointcut) this.locks.advisor().getPointcut();
-		LockInterceptor interceptor = this.locks.interceptor(pointcut.source(), FAILURES);
+		LockedMethods methods = this.locks.advisor().methods();
+		LockInterceptor interceptor = this.locks.interceptor(methods, FAILURES);
 		MethodInvocation invocation = mock(MethodInvocation.class);
 		given(invocation.getThis()).willReturn("target");
 		given(invocation.getMethod()).willReturn(CharSequence.class.getMethod("length"));

@@ -112,7 +112,7 @@ class LockKeyExpressionTests {
 	void seesTargetClassBehindProxy() {
 		MethodInvocation invocation = invocation("42");
 		given(invocation.getThis()).willReturn(new ProxyFactory(new Target()).getProxy());
-		assertThat(parse("#root.targetClass.simpleName").evaluate(invocation)).containsExactly("Target");
+		assertThat(keys(parse("#root.targetClass.simpleName"), invocation)).containsExactly("Target");
 	}
 
 	@Test
@@ -120,7 +120,7 @@ class LockKeyExpressionTests {
 		MethodInvocation invocation = mock(MethodInvocation.class);
 		given(invocation.getMethod()).willReturn(ReflectionUtils.findMethod(Runnable.class, "run"));
 		given(invocation.getArguments()).willReturn(new Object[0]);
-		assertThat(parse("#root.targetClass.simpleName").evaluate(invocation)).containsExactly("Runnable");
+		assertThat(keys(parse("#root.targetClass.simpleName"), invocation)).containsExactly("Runnable");
 	}
 
 	@Test
@@ -142,9 +142,9 @@ class LockKeyExpressionTests {
 
 		});
 		EvaluationContext ownContext = LockEvaluationContext.shared(this.beanFactory);
-		LockKeyExpression key = new LockKeyExpressionParser(new SpelExpressionParser(), ownContext).parse("here",
-				"T(java.util.UUID).simpleName", LockVariables.of(METHOD, Target.class), false);
-		assertThat(key.evaluate(invocation())).containsExactly("UUID");
+		LockKeyExpression key = new LockKeyExpression("here", "T(java.util.UUID).simpleName",
+				LockVariables.of(METHOD, Target.class), false, new SpelExpressionParser(), ownContext);
+		assertThat(keys(key, invocation())).containsExactly("UUID");
 		assertThat(loaded).contains("java.util.UUID");
 	}
 
@@ -245,8 +245,8 @@ class LockKeyExpressionTests {
 		assertThatExceptionOfType(InvalidLockDefinitionException.class).isThrownBy(() -> parse(expression))
 			.satisfies((ex) -> assertThat(ex.getAction())
 				.isEqualTo("Set the name instead, as in name = \"account\", key = \"#id\"."));
-		assertThat(new LockKeyExpressionParser(new SpelExpressionParser(), this.context).parse("here", expression,
-				LockVariables.of(METHOD, Target.class), true))
+		assertThat(new LockKeyExpression("here", expression, LockVariables.of(METHOD, Target.class), true,
+				new SpelExpressionParser(), this.context))
 			.isNotNull();
 	}
 
@@ -515,9 +515,9 @@ class LockKeyExpressionTests {
 	@Test
 	void rootIsTheCallEvenIfAParameterHasThatName() {
 		Method method = ReflectionUtils.findMethod(Target.class, "shadowing", (Class<?>[]) null);
-		LockKeyExpression key = new LockKeyExpressionParser(new SpelExpressionParser(), this.context).parse("here",
-				"#root", LockVariables.of(method, Target.class), false);
-		assertThatExceptionOfType(InvalidLockKeyException.class).isThrownBy(() -> key.evaluate(invocation("42")))
+		LockKeyExpression key = new LockKeyExpression("here", "#root", LockVariables.of(method, Target.class), false,
+				new SpelExpressionParser(), this.context);
+		assertThatExceptionOfType(InvalidLockKeyException.class).isThrownBy(() -> keys(key, invocation("42")))
 			.withMessageContaining("LockExpressionRoot");
 	}
 
@@ -537,20 +537,26 @@ class LockKeyExpressionTests {
 	}
 
 	private Collection<String> evaluate(String expression, @Nullable Object... arguments) {
-		return parse(expression).evaluate(invocation(arguments));
+		return keys(parse(expression), invocation(arguments));
 	}
 
 	private Collection<String> evaluateNumbers(String expression, Object... arguments) {
 		Method method = ReflectionUtils.findMethod(Target.class, "numbers", int.class, Integer.class,
 				AtomicInteger.class);
-		return new LockKeyExpressionParser(new SpelExpressionParser(), this.context)
-			.parse("here", expression, LockVariables.of(method, Target.class), false)
-			.evaluate(invocation(arguments));
+		return keys(new LockKeyExpression("here", expression, LockVariables.of(method, Target.class), false,
+				new SpelExpressionParser(), this.context), invocation(arguments));
+	}
+
+	private static List<String> keys(LockKeyExpression key, MethodInvocation invocation) {
+		return key.evaluate(invocation, LockSpec.of("name"))
+			.stream()
+			.map((spec) -> spec.key().substring("name::".length()))
+			.toList();
 	}
 
 	private LockKeyExpression parse(String expression) {
-		return new LockKeyExpressionParser(new SpelExpressionParser(), this.context).parse("here", expression,
-				LockVariables.of(METHOD, Target.class), false);
+		return new LockKeyExpression("here", expression, LockVariables.of(METHOD, Target.class), false,
+				new SpelExpressionParser(), this.context);
 	}
 
 	private static MethodInvocation invocation(@Nullable Object... arguments) {

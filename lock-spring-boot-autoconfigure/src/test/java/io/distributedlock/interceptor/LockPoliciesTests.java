@@ -36,8 +36,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 /**
- * Tests for {@link LockFailures}, {@link LockPolicies} and {@link FallbackMethod}: calls
- * without their lock.
+ * Tests for {@link LockFailures} and {@link FallbackMethod}: calls without their lock.
  */
 @ExtendWith(OutputCaptureExtension.class)
 class LockPoliciesTests {
@@ -230,9 +229,9 @@ class LockPoliciesTests {
 		LockFailures failures = new LockFailures(() -> null, () -> List.of((failure) -> {
 			throw new IllegalStateException("broken listener");
 		}, this.locks.failures()::add));
-		LockPlanSourcePointcut pointcut = (LockPlanSourcePointcut) this.locks.advisor().getPointcut();
+		LockedMethods methods = this.locks.advisor().methods();
 		this.locks.holdElsewhere("skipping::job");
-		Orders proxy = this.locks.proxy(new Orders(this.locks), failures, pointcut.source());
+		Orders proxy = this.locks.proxy(new Orders(this.locks), failures, methods);
 		assertThat(proxy.skipping()).isNull();
 		assertThat(this.locks.failures()).hasSize(1);
 		assertThat(output).contains("broken listener");

@@ -117,14 +117,14 @@ class LockedResultTests {
 	}
 
 	private static LockedResult result(Class<?> type, String name) {
-		LockPlanSource source = ((LockPlanSourcePointcut) new RecordingLocks().advisor().getPointcut()).source();
-		LockPlan plan = Stream.of(type.getMethods(), type.getDeclaredMethods())
+		LockedMethods methods = new RecordingLocks().advisor().methods();
+		LockedMethod locked = Stream.of(type.getMethods(), type.getDeclaredMethods())
 			.flatMap(Stream::of)
 			.filter((method) -> method.getName().equals(name))
-			.map((method) -> source.getPlan(method, type))
+			.map((method) -> methods.find(method, type))
 			.findFirst()
 			.orElseThrow();
-		return plan.result();
+		return locked.result();
 	}
 
 	@DistributedLock(name = "methods")

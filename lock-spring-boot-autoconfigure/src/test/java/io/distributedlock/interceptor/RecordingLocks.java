@@ -73,19 +73,18 @@ class RecordingLocks implements LockOperations {
 	 * Create a proxy that is a subclass and handles failures in its own way.
 	 */
 	@SuppressWarnings("unchecked")
-	<T> T proxy(T target, LockFailures failures, LockPlanSource source) {
+	<T> T proxy(T target, LockFailures failures, LockedMethods methods) {
 		ProxyFactory factory = new ProxyFactory(target);
 		factory.setProxyTargetClass(true);
-		factory.addAdvice(interceptor(source, failures));
+		factory.addAdvice(interceptor(methods, failures));
 		return (T) factory.getProxy();
 	}
 
 	/**
-	 * Create an interceptor that runs every method as one that has ended when it returns.
+	 * Create an interceptor without support for publishers.
 	 */
-	LockInterceptor interceptor(LockPlanSource source, LockFailures failures) {
-		LockExecution blocking = new BlockingExecution(new CallerLocks(SingletonSupplier.of(this)), LogContext.NONE);
-		return new LockInterceptor(source, failures, blocking, blocking, blocking);
+	LockInterceptor interceptor(LockedMethods methods, LockFailures failures) {
+		return new LockInterceptor(methods, SingletonSupplier.of(this), failures, null, false);
 	}
 
 	/**

@@ -92,8 +92,10 @@ class ScheduledRunsTests {
 	 */
 	@Test
 	void timeOfTheCallDoesNotCountForAPublisher() throws Exception {
-		LockPlan plan = this.locks.advisor().source().getPlan(Reactive.class.getDeclaredMethod("run"), Reactive.class);
-		assertThat(prepare(plan).specs()).singleElement()
+		LockedMethod locked = this.locks.advisor()
+			.methods()
+			.find(Reactive.class.getDeclaredMethod("run"), Reactive.class);
+		assertThat(call(locked).specs()).singleElement()
 			.extracting(LockSpec::minHold)
 			.isEqualTo(Duration.ofSeconds(30));
 	}
@@ -101,22 +103,22 @@ class ScheduledRunsTests {
 	@Test
 	void lateRunHoldsAllItsLocksForAShorterTime() {
 		AtomicLong minutes = new AtomicLong();
-		LockPlan plan = new LockPlan(List.of(definition("a", minutes), definition("b", minutes)), null,
+		LockedMethod locked = new LockedMethod(List.of(definition("a", minutes), definition("b", minutes)), null,
 				LockedResult.NONE, null);
-		prepare(plan);
+		call(locked);
 		minutes.set(16);
-		assertThat(prepare(plan).specs()).extracting(LockSpec::minHold)
+		assertThat(call(locked).specs()).extracting(LockSpec::minHold)
 			.containsExactly(Duration.ofSeconds(216), Duration.ofSeconds(216));
 	}
 
 	private static LockDefinition definition(String name, AtomicLong minutes) {
 		ScheduledRuns runs = runs(FixedRate.class, Instant::now, () -> Duration.ofMinutes(minutes.get()).toNanos());
-		return new LockDefinition(new LockDefinition.Settings("here", LockSpec.of(name).withMinHold(runs.hold()), true,
-				new LockPolicies(OnContention.SKIP, null, OnStoreFailure.THROW), runs), null);
+		return new LockDefinition("here", LockSpec.of(name).withMinHold(runs.hold()), null, runs, true,
+				OnContention.SKIP, null, OnStoreFailure.THROW);
 	}
 
-	private static LockCall prepare(LockPlan plan) {
-		return plan.prepare(mock(MethodInvocation.class), new LockFailures(() -> null, List::of));
+	private static LockedCall call(LockedMethod locked) {
+		return locked.computeKeys(mock(MethodInvocation.class));
 	}
 
 	@Test

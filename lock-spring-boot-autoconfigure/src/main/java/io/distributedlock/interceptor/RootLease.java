@@ -14,12 +14,12 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
- * A lease that several {@link SharedHold holds} share. It has one listener for all of
- * them, as there may be many holds during one lease.
+ * The lease at the root of a tree of {@link ReactiveHold holds}. It has one listener for
+ * all of them, as there may be many holds during one lease.
  */
-final class SharedLease {
+final class RootLease {
 
-	private static final Log logger = LogFactory.getLog(SharedLease.class);
+	private static final Log logger = LogFactory.getLog(RootLease.class);
 
 	private final LockLease lease;
 
@@ -34,7 +34,7 @@ final class SharedLease {
 
 	private volatile boolean used;
 
-	SharedLease(LockLease lease, LockSpec spec) {
+	RootLease(LockLease lease, LockSpec spec) {
 		this.lease = lease;
 		this.permits = spec.permits();
 	}

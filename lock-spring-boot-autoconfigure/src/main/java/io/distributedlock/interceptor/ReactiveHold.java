@@ -23,12 +23,12 @@ import org.jspecify.annotations.Nullable;
  * Holds form a tree. A hold ends when its subscription has left it and all inner holds
  * have ended. The outermost hold releases the lock.
  */
-final class SharedHold {
+final class ReactiveHold {
 
 	private static final CompletionStage<ReleaseOutcome> STILL_HELD = CompletableFuture
 		.completedStage(ReleaseOutcome.STILL_HELD);
 
-	private final @Nullable SharedHold outer;
+	private final @Nullable ReactiveHold outer;
 
 	/**
 	 * The specification of the subscription, or null for a scope, which does no work
@@ -44,7 +44,7 @@ final class SharedHold {
 	/**
 	 * Null until the first subscription of a scope has acquired the lock.
 	 */
-	private @Nullable SharedLease lease;
+	private @Nullable RootLease lease;
 
 	/**
 	 * The number of inner holds.
@@ -60,7 +60,7 @@ final class SharedHold {
 
 	private boolean ended;
 
-	private SharedHold(@Nullable SharedHold outer, @Nullable LockSpec spec, @Nullable SharedLease lease) {
+	private ReactiveHold(@Nullable ReactiveHold outer, @Nullable LockSpec spec, @Nullable RootLease lease) {
 		this.outer = outer;
 		this.spec = spec;
 		this.lease = lease;
@@ -69,21 +69,21 @@ final class SharedHold {
 	/**
 	 * Create the hold of a scope, which has no lease yet.
 	 */
-	static SharedHold ofScope() {
-		return new SharedHold(null, null, null);
+	static ReactiveHold ofScope() {
+		return new ReactiveHold(null, null, null);
 	}
 
 	/**
 	 * Create the hold of a subscription that has no outer hold of the lock.
 	 */
-	static SharedHold outermost(LockLease lease, LockSpec spec) {
-		return new SharedHold(null, spec, new SharedLease(lease, spec));
+	static ReactiveHold outermost(LockLease lease, LockSpec spec) {
+		return new ReactiveHold(null, spec, new RootLease(lease, spec));
 	}
 
 	/**
 	 * Return the lease of a subscription.
 	 */
-	synchronized SharedLease lease() {
+	synchronized RootLease lease() {
 		if (this.lease == null) {
 			throw new IllegalStateException("A scope has no lease of its own");
 		}
@@ -141,7 +141,7 @@ final class SharedHold {
 	 * Return whether a subscription may use the lease now. Any number may do so at the
 	 * same time if any number of other callers may hold the lock, too.
 	 */
-	private boolean mayEnter(SharedLease current) {
+	private boolean mayEnter(RootLease current) {
 		return this.inner == 0 || current.permits() == Integer.MAX_VALUE;
 	}
 
@@ -200,11 +200,11 @@ final class SharedHold {
 	 * @throws LockLostException if the outer hold has lost the lock
 	 * @throws LockAlreadyHeldException if the outer hold shares the lock with too many
 	 */
-	SharedHold enter(LockLease acquired, LockSpec spec, boolean keep) {
-		SharedLease current;
+	ReactiveHold enter(LockLease acquired, LockSpec spec, boolean keep) {
+		RootLease current;
 		synchronized (this) {
 			if (keep && !this.ended && this.lease == null) {
-				this.lease = new SharedLease(acquired, spec);
+				this.lease = new RootLease(acquired, spec);
 				this.inner++;
 			}
 			current = this.ended ? null : this.lease;
@@ -221,7 +221,7 @@ final class SharedHold {
 			// Others that wait in the store may be behind a writer that waits for this
 			// hold
 			passOn(false);
-			return new SharedHold(this, spec, current);
+			return new ReactiveHold(this, spec, current);
 		}
 		else {
 			innerEnded(false);
@@ -252,7 +252,7 @@ final class SharedHold {
 	}
 
 	private CompletionStage<ReleaseOutcome> leave(boolean used, boolean wait) {
-		SharedLease current;
+		RootLease current;
 		synchronized (this) {
 			if (this.left) {
 				return CompletableFuture.completedStage(this.outcome);
@@ -284,7 +284,7 @@ final class SharedHold {
 	 */
 	private CompletionStage<ReleaseOutcome> passOn(boolean wait) {
 		while (true) {
-			SharedLease current;
+			RootLease current;
 			CompletableFuture<LockLease> next;
 			synchronized (this) {
 				current = this.lease;
@@ -310,7 +310,7 @@ final class SharedHold {
 		}
 	}
 
-	private CompletionStage<ReleaseOutcome> end(@Nullable SharedLease last, boolean wait) {
+	private CompletionStage<ReleaseOutcome> end(@Nullable RootLease last, boolean wait) {
 		if (this.outer != null) {
 			return this.outer.innerEnded(wait);
 		}

@@ -17,22 +17,22 @@ import static org.mockito.BDDMockito.then;
 import static org.mockito.Mockito.mock;
 
 /**
- * Tests for {@link SharedLease}.
+ * Tests for {@link RootLease}.
  */
-class SharedLeaseTests {
+class RootLeaseTests {
 
 	private final LockLease lease = lease();
 
-	private final SharedLease shared = new SharedLease(this.lease, LockSpec.of("orders"));
+	private final RootLease root = new RootLease(this.lease, LockSpec.of("orders"));
 
 	private final List<String> reactions = new ArrayList<>();
 
 	@Test
 	void reactionsRunUnlessTheirSubscriptionHasLeft() {
-		this.shared.onLost("outer", () -> this.reactions.add("outer"));
-		this.shared.onLost("gone", () -> this.reactions.add("gone"));
-		this.shared.onLost("inner", () -> this.reactions.add("inner"));
-		this.shared.forget("gone");
+		this.root.onLost("outer", () -> this.reactions.add("outer"));
+		this.root.onLost("gone", () -> this.reactions.add("gone"));
+		this.root.onLost("inner", () -> this.reactions.add("inner"));
+		this.root.forget("gone");
 		lose();
 		assertThat(this.reactions).containsExactlyInAnyOrder("outer", "inner");
 	}
@@ -40,7 +40,7 @@ class SharedLeaseTests {
 	@Test
 	void failedReactionDoesNotPreventTheOthers() {
 		for (String hold : List.of("a", "b", "c")) {
-			this.shared.onLost(hold, () -> {
+			this.root.onLost(hold, () -> {
 				this.reactions.add(hold);
 				throw new IllegalStateException(hold);
 			});
@@ -51,9 +51,9 @@ class SharedLeaseTests {
 
 	@Test
 	void reactionToAnEarlierLossRunsAtOnceAndOnlyOnce() {
-		this.shared.onLost("outer", () -> this.reactions.add("outer"));
+		this.root.onLost("outer", () -> this.reactions.add("outer"));
 		given(this.lease.isHeld()).willReturn(false);
-		this.shared.onLost("inner", () -> this.reactions.add("inner"));
+		this.root.onLost("inner", () -> this.reactions.add("inner"));
 		assertThat(this.reactions).containsExactly("inner");
 		lose();
 		assertThat(this.reactions).containsExactly("inner", "outer");

@@ -2,7 +2,6 @@ package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
-import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -23,19 +22,19 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.aop.support.AopUtils;
-import org.springframework.core.MethodClassKey;
+import org.springframework.aop.support.StaticMethodMatcherPointcut;
+import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Knows the locks of each method. The pointcut and the interceptor both use it, so they
- * always agree.
+ * Finds and caches the locked methods of all classes. It is also the pointcut of the
+ * advisor, so the proxies and the interceptor always agree.
  */
-final class LockPlanSource {
+final class LockedMethods extends StaticMethodMatcherPointcut {
 
-	private static final Log logger = LogFactory.getLog(LockPlanSource.class);
+	private static final Log logger = LogFactory.getLog(LockedMethods.class);
 
 	private final LockAnnotationParser parser;
 
@@ -45,12 +44,12 @@ final class LockPlanSource {
 
 	private final Supplier<Stream<Class<?>>> otherClasses;
 
-	private final Map<MethodClassKey, Optional<LockPlan>> plans = new ConcurrentHashMap<>(256);
+	private final Map<Class<?>, Map<Method, Optional<LockedMethod>>> cache = new ConcurrentHashMap<>(256);
 
 	private final Map<Class<?>, Boolean> lockedClasses = new ConcurrentHashMap<>(256);
 
 	/**
-	 * Create a source.
+	 * Create an instance.
 	 * @param parser parses annotations
 	 * @param classProxies whether proxies are subclasses, so that final methods cannot be
 	 * locked
@@ -59,12 +58,55 @@ final class LockPlanSource {
 	 * @param otherClasses the classes of all beans. If one of them has an invalid
 	 * annotation, all invalid annotations are reported
 	 */
-	LockPlanSource(LockAnnotationParser parser, boolean classProxies, boolean lenient,
+	LockedMethods(LockAnnotationParser parser, boolean classProxies, boolean lenient,
 			Supplier<Stream<Class<?>>> otherClasses) {
 		this.parser = parser;
 		this.classProxies = classProxies;
 		this.lenient = lenient;
 		this.otherClasses = otherClasses;
+		setClassFilter(this::hasLocks);
+	}
+
+	@Override
+	public boolean matches(Method method, Class<?> targetClass) {
+		return find(method, targetClass) != null;
+	}
+
+	/**
+	 * Find a locked method. Allocates nothing once the method is known.
+	 * @param method the invoked method, may be that of an interface
+	 * @param targetClass the class of the target
+	 * @return the locked method, or null if it needs no lock
+	 * @throws InvalidLockDefinitionException if one of its annotations cannot work
+	 */
+	@Nullable LockedMethod find(Method method, Class<?> targetClass) {
+		Optional<LockedMethod> locked = this.cache.getOrDefault(targetClass, Map.of()).get(method);
+		if (locked == null) {
+			locked = parse(method, ClassUtils.getUserClass(targetClass));
+			this.cache.computeIfAbsent(targetClass, (type) -> new ConcurrentHashMap<>()).put(method, locked);
+		}
+		return locked.orElse(null);
+	}
+
+	private Optional<LockedMethod> parse(Method method, Class<?> userClass) {
+		if (ReflectionUtils.isObjectMethod(method) || !ClassUtils.isUserLevelMethod(method)) {
+			return Optional.empty();
+		}
+		TargetMethod target = TargetMethod.of(method, userClass);
+		List<MergedAnnotation<DistributedLock>> annotations = target.annotations();
+		if (annotations.isEmpty()) {
+			return Optional.empty();
+		}
+		this.parser.checkProxyable(annotations, target, this.classProxies);
+		try {
+			return Optional.of(this.parser.parse(annotations, target));
+		}
+		catch (InvalidLockDefinitionException ex) {
+			if (this.lenient) {
+				return Optional.of(LockedMethod.refusing(ex));
+			}
+			throw ex;
+		}
 	}
 
 	/**
@@ -78,7 +120,7 @@ final class LockPlanSource {
 		Class<?> userClass = ClassUtils.getUserClass(targetClass);
 		Boolean locked = this.lockedClasses.get(userClass);
 		if (locked == null) {
-			locked = this.parser.isCandidateClass(userClass) && inspect(userClass);
+			locked = isCandidateClass(userClass) && inspect(userClass);
 			this.lockedClasses.put(userClass, locked);
 		}
 		return locked;
@@ -87,7 +129,7 @@ final class LockPlanSource {
 	/**
 	 * Refuse beans that would not be locked as their annotations say.
 	 * @param problems the problems, at least one
-	 * @throws InvalidLockDefinitionException unless the source is lenient, which only
+	 * @throws InvalidLockDefinitionException unless validation is lenient, which only
 	 * logs warnings
 	 */
 	void refuse(List<InvalidLockDefinitionException> problems) {
@@ -102,7 +144,7 @@ final class LockPlanSource {
 		boolean found = inspect(userClass, problems);
 		if (!problems.isEmpty()) {
 			this.otherClasses.get()
-				.filter((other) -> other != userClass && this.parser.isCandidateClass(other))
+				.filter((other) -> other != userClass && isCandidateClass(other))
 				.forEach((other) -> inspect(other, problems));
 			throw report(problems);
 		}
@@ -118,18 +160,18 @@ final class LockPlanSource {
 	private boolean inspect(Class<?> userClass, List<InvalidLockDefinitionException> problems) {
 		Set<String> warnings = new LinkedHashSet<>();
 		boolean found = false;
-		for (Method method : LockAnnotations.methodsOf(userClass)) {
+		for (Method method : TargetMethod.methodsOf(userClass)) {
 			try {
-				Optional<LockPlan> plan = compute(method, userClass);
-				found |= plan.isPresent();
-				plan.map(LockPlan::problem)
+				Optional<LockedMethod> locked = parse(method, userClass);
+				found |= locked.isPresent();
+				locked.map(LockedMethod::problem)
 					.ifPresent((problem) -> warnings
 						.add(problem.getMessage() + " Until then, each call of the method fails."));
-				if (plan.isPresent() && !plan.get().isForOneCaller() && ScheduledRuns.areThereFor(method)) {
+				if (locked.isPresent() && !locked.get().isForOneCaller() && ScheduledRuns.areThereFor(method)) {
 					warnings.add(("%s is @Scheduled. Despite its lock, it may run on several instances, one after the "
 							+ "other, or fail because the lock is busy. To run it on one instance, write "
 							+ "@ScheduledLock instead of @DistributedLock.")
-						.formatted(LockAnnotationParser.describe(method)));
+						.formatted(TargetMethod.describe(method)));
 				}
 			}
 			catch (InvalidLockDefinitionException ex) {
@@ -166,8 +208,8 @@ final class LockPlanSource {
 			return;
 		}
 		List<String> methods = Arrays.stream(ReflectionUtils.getUniqueDeclaredMethods(userClass))
-			.filter(LockPlanSource::runsOnProxy)
-			.map(LockAnnotationParser::describe)
+			.filter(LockedMethods::runsOnProxy)
+			.map(TargetMethod::describe)
 			.sorted()
 			.toList();
 		if (!methods.isEmpty()) {
@@ -192,53 +234,10 @@ final class LockPlanSource {
 	}
 
 	/**
-	 * Return the locks of a method.
-	 * @param method the invoked method, may be that of an interface
-	 * @param targetClass the class of the target
-	 * @return the plan, or null if the method needs no lock
-	 * @throws InvalidLockDefinitionException if one of them cannot work
+	 * Return whether a type may have annotated methods.
 	 */
-	@Nullable LockPlan getPlan(Method method, Class<?> targetClass) {
-		MethodClassKey cacheKey = new MethodClassKey(method, targetClass);
-		Optional<LockPlan> cached = this.plans.get(cacheKey);
-		if (cached == null) {
-			cached = compute(method, ClassUtils.getUserClass(targetClass));
-			this.plans.put(cacheKey, cached);
-		}
-		return cached.orElse(null);
-	}
-
-	private Optional<LockPlan> compute(Method method, Class<?> userClass) {
-		if (ReflectionUtils.isObjectMethod(method) || !ClassUtils.isUserLevelMethod(method)) {
-			return Optional.empty();
-		}
-		Method specificMethod = isGenerated(userClass) ? method : AopUtils.getMostSpecificMethod(method, userClass);
-		List<MergedAnnotation<DistributedLock>> annotations = LockAnnotations.find(method, specificMethod, userClass);
-		return annotations.isEmpty() ? Optional.empty()
-				: Optional.of(plan(annotations, new LockedMethod(specificMethod, userClass, this.classProxies)));
-	}
-
-	private LockPlan plan(List<MergedAnnotation<DistributedLock>> annotations, LockedMethod method) {
-		this.parser.checkProxyable(annotations, method);
-		try {
-			return this.parser.parse(annotations, method);
-		}
-		catch (InvalidLockDefinitionException ex) {
-			if (this.lenient) {
-				return LockPlan.refusing(ex);
-			}
-			throw ex;
-		}
-	}
-
-	/**
-	 * Return whether a class was generated at run time. Its methods have no annotations,
-	 * so those of its interfaces count.
-	 * @param type the class
-	 * @return whether it is a JDK proxy or the class of a lambda expression
-	 */
-	static boolean isGenerated(Class<?> type) {
-		return Proxy.isProxyClass(type) || type.isHidden();
+	private static boolean isCandidateClass(Class<?> type) {
+		return AnnotationUtils.isCandidateClass(type, DistributedLock.class);
 	}
 
 }
