@@ -28,7 +28,7 @@ final class LockConnection<T> {
 
 	private final Supplier<@Nullable Throwable> reconnectFailure;
 
-	private volatile Attempt latest = new Attempt();
+	private volatile ConnectAttempt latest = new ConnectAttempt();
 
 	private volatile @Nullable T connected;
 
@@ -73,8 +73,8 @@ final class LockConnection<T> {
 		if (current != null) {
 			return current;
 		}
-		Attempt attempt = this.latest;
-		if (attempt.isStale()) {
+		ConnectAttempt attempt = this.latest;
+		if (attempt.mayBeRetried()) {
 			tryAgain(attempt);
 		}
 		throw RedisErrors.notConnected(this.failure);
@@ -98,8 +98,8 @@ final class LockConnection<T> {
 	 * is no new one
 	 */
 	Throwable failed(Throwable failure) {
-		Attempt attempt = this.latest;
-		if (RedisErrors.isReadOnly(failure) && attempt.isOld()) {
+		ConnectAttempt attempt = this.latest;
+		if (RedisErrors.isReadOnly(failure) && attempt.mayBeReplaced()) {
 			replace(attempt, failure);
 		}
 		Throwable reason = RedisErrors.isAnswer(failure) ? null : this.reconnectFailure.get();
@@ -111,18 +111,18 @@ final class LockConnection<T> {
 	 * @param reason the failure for callers that need the connection meanwhile
 	 */
 	void replace(Throwable reason) {
-		Attempt attempt = this.latest;
+		ConnectAttempt attempt = this.latest;
 		CompletionStage<Void> ended = attempt.ended;
 		// Not before the attempt has ended, so that its connection is closed
 		ended.whenComplete((ignored, failed) -> replace(attempt, reason));
 	}
 
-	private synchronized void replace(Attempt old, Throwable reason) {
+	private synchronized void replace(ConnectAttempt old, Throwable reason) {
 		if (this.latest.equals(old)) {
 			T replaced = this.connected;
 			this.failure = reason;
 			this.connected = null;
-			Attempt attempt = new Attempt();
+			ConnectAttempt attempt = new ConnectAttempt();
 			this.latest = attempt;
 			start(() -> {
 				connect(attempt, () -> {
@@ -134,14 +134,14 @@ final class LockConnection<T> {
 		}
 	}
 
-	private synchronized void tryAgain(Attempt stale) {
-		if (this.latest.equals(stale)) {
-			this.latest = new Attempt();
+	private synchronized void tryAgain(ConnectAttempt failed) {
+		if (this.latest.equals(failed)) {
+			this.latest = new ConnectAttempt();
 			start(this.latest);
 		}
 	}
 
-	private void start(Attempt attempt) {
+	private void start(ConnectAttempt attempt) {
 		start(() -> connect(attempt, () -> {
 		}));
 	}
@@ -152,7 +152,7 @@ final class LockConnection<T> {
 		thread.start();
 	}
 
-	private void connect(Attempt attempt, Runnable preparation) {
+	private void connect(ConnectAttempt attempt, Runnable preparation) {
 		try {
 			preparation.run();
 			this.connected = this.connector.get();
@@ -171,17 +171,17 @@ final class LockConnection<T> {
 	 * One attempt to connect. Once made, the connection reconnects by itself, but stays
 	 * with a server that keeps it open.
 	 */
-	private static final class Attempt {
+	private static final class ConnectAttempt {
 
 		private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
 		private volatile long endedAt;
 
-		boolean isStale() {
+		boolean mayBeRetried() {
 			return this.ended.isCompletedExceptionally() && System.nanoTime() - this.endedAt > RETRY_DELAY;
 		}
 
-		boolean isOld() {
+		boolean mayBeReplaced() {
 			return this.ended.isDone() && System.nanoTime() - this.endedAt > REPLACEMENT_INTERVAL;
 		}
 

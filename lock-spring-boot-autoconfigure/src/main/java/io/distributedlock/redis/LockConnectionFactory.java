@@ -8,7 +8,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 import io.distributedlock.redis.internal.ConnectionEvents;
-import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.FixedPubSubNodes;
 import io.distributedlock.redis.internal.LockClientResources;
 import io.distributedlock.redis.internal.PubSubNodes;
@@ -19,12 +18,9 @@ import io.lettuce.core.RedisCredentialsProvider.ImmediateRedisCredentialsProvide
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.TimeoutOptions;
 import io.lettuce.core.api.StatefulConnection;
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
-import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
-import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.event.connection.ConnectionActivatedEvent;
@@ -137,19 +133,15 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	}
 
 	/**
-	 * Connect, unless connected. Blocks.
-	 * @return the commands of the one connection (or one for each node of a Cluster) that
-	 * all locks share
+	 * Make the connection that all locks share, unless it exists. Blocks.
 	 */
-	RedisClusterAsyncCommands<byte[], byte[]> connect() {
-		if (getRequiredNativeClient() instanceof RedisClusterClient client) {
-			return connect(client).async();
-		}
-		StatefulRedisConnection<byte[], byte[]> connection = getSharedConnection();
+	RedisServers connect() {
+		StatefulConnection<byte[], byte[]> connection = (getRequiredNativeClient() instanceof RedisClusterClient client)
+				? connect(client) : getSharedConnection();
 		if (connection == null) {
 			throw new IllegalStateException("No shared connection");
 		}
-		return connection.async();
+		return new RedisServers(connection);
 	}
 
 	/**
@@ -158,15 +150,11 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 * command, unless the client accepted commands without a connection when it connected
 	 * to the Cluster. The connections to nodes follow the options at their own start.
 	 */
-	private StatefulRedisClusterConnection<byte[], byte[]> connect(RedisClusterClient client) {
+	private @Nullable StatefulConnection<byte[], byte[]> connect(RedisClusterClient client) {
 		ClusterClientOptions options = (ClusterClientOptions) client.getOptions();
 		client.setOptions(options.mutate().disconnectedBehavior(DisconnectedBehavior.ACCEPT_COMMANDS).build());
 		try {
-			StatefulRedisClusterConnection<byte[], byte[]> connection = getSharedClusterConnection();
-			if (connection == null) {
-				throw new IllegalStateException("No shared connection");
-			}
-			return connection;
+			return getSharedClusterConnection();
 		}
 		finally {
 			client.setOptions(options);
@@ -178,23 +166,9 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 * {@link #connect}. Blocks.
 	 */
 	@SuppressWarnings("unchecked") // by the codec
-	SeparateConnection connectSeparately() {
-		StatefulConnection<?, ?> connection = doCreateConnectionProvider(getRequiredNativeClient(),
-				ByteArrayCodec.INSTANCE)
-			.getConnection(StatefulConnection.class);
-		RedisServers servers = (connection instanceof StatefulRedisClusterConnection<?, ?> cluster)
-				? new RedisServers.Masters((StatefulRedisClusterConnection<byte[], byte[]>) cluster)
-				: new RedisServers.Single(((StatefulRedisConnection<byte[], byte[]>) connection).async());
-		return new SeparateConnection(servers, () -> Connections.close(connection));
-	}
-
-	/**
-	 * Return the servers behind the connection that {@link #connect} has made.
-	 * @param commands the commands of that connection
-	 */
-	RedisServers servers(RedisClusterAsyncCommands<byte[], byte[]> commands) {
-		StatefulRedisClusterConnection<byte[], byte[]> cluster = getSharedClusterConnection();
-		return (cluster != null) ? new RedisServers.Masters(cluster) : new RedisServers.Single(commands);
+	RedisServers connectSeparately() {
+		return new RedisServers(doCreateConnectionProvider(getRequiredNativeClient(), ByteArrayCodec.INSTANCE)
+			.getConnection(StatefulConnection.class));
 	}
 
 	/**
@@ -204,8 +178,8 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 		if (getRequiredNativeClient() instanceof RedisClusterClient cluster) {
 			return new ClusterPubSubNodes(cluster);
 		}
-		if (this.redis instanceof RedisStaticMasterReplicaConfiguration few) {
-			return connectPubSub(few);
+		if (this.redis instanceof RedisStaticMasterReplicaConfiguration masterReplica) {
+			return connectPubSub(masterReplica);
 		}
 		return new FixedPubSubNodes(List.of(this::connectToNode), () -> {
 		});
@@ -215,8 +189,8 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 * Return each node, as any of them may be the master, with a client of its own that
 	 * shares the threads of this one.
 	 */
-	private PubSubNodes connectPubSub(RedisStaticMasterReplicaConfiguration few) {
-		List<LockConnectionFactory> factories = few.getNodes()
+	private PubSubNodes connectPubSub(RedisStaticMasterReplicaConfiguration masterReplica) {
+		List<LockConnectionFactory> factories = masterReplica.getNodes()
 			.stream()
 			.map((node) -> new LockConnectionFactory(node, getClientConfiguration(), false))
 			.toList();
@@ -272,12 +246,11 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 		return isDefault ? TimeoutOptions.create() : application;
 	}
 
-	@SuppressWarnings("deprecation") // Lettuce 7 does by default what Lettuce 6 has to be
-										// told
+	@SuppressWarnings("deprecation") // needed for Lettuce 6, the default in 7
 	private static ClientOptions.Builder clusterOptions(ClientOptions application) {
 		ClusterClientOptions options = ClusterClientOptions.builder(application).build();
 		ClusterTopologyRefreshOptions refresh = options.getTopologyRefreshOptions();
-		// Not copied: which hints at a change count. All of them do.
+		// The application's triggers are not copied: all of them are enabled
 		Duration age = refresh.getAdaptiveRefreshTimeout();
 		return options.mutate()
 			.topologyRefreshOptions(ClusterTopologyRefreshOptions.builder()
@@ -314,16 +287,6 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 					? RedisCredentials.just(username, password.isPresent() ? password.get() : new char[0])
 					: RedisCredentials.just(null, password.isPresent() ? password.get() : null);
 		}
-
-	}
-
-	/**
-	 * Separate connection.
-	 *
-	 * @param servers the servers behind the connection
-	 * @param closer begins to close the connection
-	 */
-	record SeparateConnection(RedisServers servers, Runnable closer) {
 
 	}
 

@@ -19,6 +19,16 @@ record LockScripts(LuaScript acquire, LuaScript release, LuaScript run, LuaScrip
 		LuaScript forceRelease) {
 
 	/**
+	 * Renews one lock, and uses no other key.
+	 */
+	static final LuaScript RENEW_ONE = LuaScript.load("touch.lua");
+
+	/**
+	 * The same for one of several holders.
+	 */
+	static final LuaScript RENEW_ONE_SHARED = LuaScript.load("limit.lua", "touch-shared.lua");
+
+	/**
 	 * Create the scripts of a store.
 	 * @param channels the prefix of the channels on which instances hear of their turns
 	 * @param fenceTtl the shortest time to live of a fence

@@ -1,6 +1,5 @@
 package io.distributedlock.redis;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -10,7 +9,7 @@ import java.util.function.Function;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.LuaScript;
-import io.distributedlock.redis.internal.LuaScripts;
+import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.LeaseRequest;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
@@ -74,13 +73,13 @@ final class MovingSlot {
 	 */
 	CompletionStage<Boolean> renew(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[] lock, byte[] owner,
 			byte[] ttl) {
-		return LuaScripts.run(commands, ReplicaWait.TOUCH, ScriptOutputType.INTEGER, (Long held) -> held == 1,
+		return LockScripts.RENEW_ONE.run(commands, ScriptOutputType.INTEGER, (Long held) -> held == 1,
 				new byte[][] { lock }, owner, ttl);
 	}
 
 	/**
 	 * Renew, keep or release the lease of one of several holders. The lock itself is
-	 * prolonged, too, so that it does not end before a lease. Only a script with all keys
+	 * renewed, too, so that it does not end before a lease. Only a script with all keys
 	 * can put another holder into it, so the one that it names is released when the slot
 	 * has moved.
 	 * @return 1 if the owner held the lock, otherwise 0
@@ -90,7 +89,7 @@ final class MovingSlot {
 		return lock(commands, command.lock(), "look", command.owner(), command.ttl()).thenCompose((reply) -> {
 			byte[] named = (byte[]) reply.get(1);
 			boolean isNamed = isHeld(reply);
-			if (!isNamed && LeaseRequest.permits(new String(named, StandardCharsets.UTF_8)) == 1) {
+			if (!isNamed && LeaseRequest.permits(Replies.text(named)) == 1) {
 				return CompletableFuture.completedStage(0L);
 			}
 			CompletionStage<Object> held = isNamed ? CompletableFuture.completedStage(1L)
@@ -116,11 +115,11 @@ final class MovingSlot {
 	}
 
 	/**
-	 * Look at a lock.
+	 * Inspect a lock.
 	 * @param take whether to take it from its holder
 	 * @return token of the holder, its time to live, last fencing token, and time
 	 */
-	CompletionStage<List<Object>> look(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[][] keys,
+	CompletionStage<List<Object>> inspect(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[][] keys,
 			boolean take) {
 		return lock(commands, keys[0], take ? "take" : "look", new byte[0], ZERO)
 			.thenCompose((reply) -> fence(commands, keys[1], ZERO).thenApply((fence) -> state(reply, fence)));
@@ -143,19 +142,19 @@ final class MovingSlot {
 
 	private static CompletionStage<List<Object>> lock(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[] lock,
 			String action, byte[] owner, byte[] ttl) {
-		return LuaScripts.run(commands, LOCK, ScriptOutputType.MULTI, Function.<List<Object>>identity(),
-				new byte[][] { lock }, LockCommand.bytes(action), owner, ttl);
+		return LOCK.run(commands, ScriptOutputType.MULTI, Function.<List<Object>>identity(), new byte[][] { lock },
+				LockCommand.bytes(action), owner, ttl);
 	}
 
 	private static CompletionStage<Object> holders(RedisClusterAsyncCommands<byte[], byte[]> commands,
 			LockCommand command, byte[] action) {
-		return LuaScripts.run(commands, HOLDERS, ScriptOutputType.INTEGER, Function.identity(),
-				new byte[][] { command.keys()[3] }, action, command.owner(), command.ttl());
+		return HOLDERS.run(commands, ScriptOutputType.INTEGER, Function.identity(), new byte[][] { command.keys()[3] },
+				action, command.owner(), command.ttl());
 	}
 
 	private CompletionStage<List<Object>> fence(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[] fence,
 			byte[] ttl) {
-		return LuaScripts.run(commands, this.fence, ScriptOutputType.MULTI, Function.<List<Object>>identity(),
+		return this.fence.run(commands, ScriptOutputType.MULTI, Function.<List<Object>>identity(),
 				new byte[][] { fence }, ttl);
 	}
 

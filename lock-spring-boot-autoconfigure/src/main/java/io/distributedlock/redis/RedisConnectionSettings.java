@@ -42,8 +42,12 @@ public record RedisConnectionSettings(RedisConfiguration redis, LettuceClientCon
 		if (this.redis instanceof RedisConfiguration.ClusterConfiguration cluster) {
 			return "Cluster " + cluster.getClusterNodes();
 		}
-		if (this.redis instanceof RedisConfiguration.StaticMasterReplicaConfiguration few) {
-			return few.getNodes().stream().map((node) -> node.getHostName() + ":" + node.getPort()).toList().toString();
+		if (this.redis instanceof RedisConfiguration.StaticMasterReplicaConfiguration masterReplica) {
+			return masterReplica.getNodes()
+				.stream()
+				.map((node) -> node.getHostName() + ":" + node.getPort())
+				.toList()
+				.toString();
 		}
 		if (this.redis instanceof RedisConfiguration.DomainSocketConfiguration socket) {
 			return socket.getSocket();
@@ -68,7 +72,7 @@ public record RedisConnectionSettings(RedisConfiguration redis, LettuceClientCon
 					"Set 'spring.data.redis.masterreplica.nodes', or define the RedisStaticMasterReplicaConfiguration as a bean.");
 		}
 		RedisStandaloneConfiguration standalone = factory.getStandaloneConfiguration();
-		return isThatOf(factory, standalone) ? standalone : copy(factory);
+		return usesConfiguration(factory, standalone) ? standalone : copy(factory);
 	}
 
 	/**
@@ -93,7 +97,8 @@ public record RedisConnectionSettings(RedisConfiguration redis, LettuceClientCon
 		}
 	}
 
-	private static boolean isThatOf(LettuceConnectionFactory factory, RedisStandaloneConfiguration standalone) {
+	private static boolean usesConfiguration(LettuceConnectionFactory factory,
+			RedisStandaloneConfiguration standalone) {
 		return standalone.getHostName().equals(factory.getHostName()) && standalone.getPort() == factory.getPort()
 				&& standalone.getDatabase() == factory.getDatabase()
 				&& standalone.getPassword().map(String::new).equals(Optional.ofNullable(factory.getPassword()));

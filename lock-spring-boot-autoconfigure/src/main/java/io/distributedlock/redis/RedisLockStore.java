@@ -1,6 +1,5 @@
 package io.distributedlock.redis;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -8,7 +7,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -19,10 +17,9 @@ import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.GrantSubscription;
 import io.distributedlock.redis.internal.KeyScan;
 import io.distributedlock.redis.internal.LockKeys;
-import io.distributedlock.redis.internal.LockStates;
 import io.distributedlock.redis.internal.LuaScript;
-import io.distributedlock.redis.internal.LuaScripts;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockPage;
@@ -43,13 +40,18 @@ import org.springframework.util.Assert;
  * Keeps locks on one Redis: standalone, replicated, Sentinel or Cluster.
  * <p>
  * A lock is a plain string with an expiry, {@code SET <key> <owner> NX PX <ttl>},
- * released by compare-and-delete and prolonged by compare-and-extend: the <a href=
+ * released by compare-and-delete and renewed by compare-and-extend: the <a href=
  * "https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/">pattern of
  * the Redis documentation</a>. Programs that use this pattern on the same key and this
  * library exclude each other.
  * <p>
  * A released lock is kept for the first waiter, which gets a message to ask for it. The
  * functions in {@code hand-over.lua} say what happens if it does not ask.
+ * <p>
+ * This class turns each acquisition and release into a {@link LockCommand} and reads its
+ * reply. The {@link CommandBatcher} sends the commands. {@link ClusterSlots} and
+ * {@link MovingSlot} take part only in a Cluster, and the {@link ReplicationGuard} only
+ * if replicas are required.
  *
  * @since 1.0
  */
@@ -123,22 +125,22 @@ public final class RedisLockStore implements LockStore {
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
 		Running current = running();
-		Action action = enqueue ? waiting(current.grants()) : Action.TRY;
+		Action action = enqueue ? waitAction(current.grants()) : Action.TRY;
 		LockCommand command = command(action, request);
 		if (current.guard() != null) {
-			current.guard().expect(command);
+			current.guard().verifyConnection(command);
 		}
-		current.commands().send(command);
-		return checked(current, request, command, acquireReply(current, request, command));
+		current.batcher().send(command);
+		return confirmedReply(current, request, command);
 	}
 
 	/**
 	 * Return how an owner waits. Before this instance listens, the owner has its place in
-	 * the queue already, but asks often. If the instance never will listen, the owner
+	 * the queue already, but asks often. If the instance will never listen, the owner
 	 * gets no place: the other waiters would have to wait for its next question each
 	 * time.
 	 */
-	private static Action waiting(GrantSubscription grants) {
+	private static Action waitAction(GrantSubscription grants) {
 		if (grants.isActive()) {
 			return Action.WAIT;
 		}
@@ -149,35 +151,17 @@ public final class RedisLockStore implements LockStore {
 	 * Fail a grant if too few replicas have the lock. A refused caller does not release,
 	 * so release here.
 	 */
-	private CompletableFuture<AcquireReply> checked(Running current, LeaseRequest request, LockCommand command,
-			CompletableFuture<AcquireReply> answer) {
+	private CompletableFuture<AcquireReply> confirmedReply(Running current, LeaseRequest request, LockCommand command) {
+		CompletableFuture<AcquireReply> answer = acquireReply(current, request, command);
 		ReplicationGuard guard = current.guard();
 		if (guard == null) {
 			return answer;
 		}
 		return answer.thenCompose((reply) -> guard.check(reply, command).whenComplete((ignored, failure) -> {
 			if (failure != null && !(RedisErrors.unwrap(failure) instanceof LockStoreUnavailableException)) {
-				current.commands().send(command(Action.RELEASE, request));
+				current.batcher().send(command(Action.RELEASE, request));
 			}
 		}));
-	}
-
-	@Override
-	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
-		Running current = running();
-		Action action = waiting(current.grants());
-		return inEachSlot(requests, (inSlot) -> {
-			List<LockCommand> commands = inSlot.stream().map((request) -> command(action, request)).toList();
-			current.commands().sendTogether(commands);
-			List<CompletableFuture<AcquireReply>> replies = IntStream.range(0, inSlot.size())
-				.mapToObj((i) -> checked(current, inSlot.get(i), commands.get(i),
-						acquireReply(current, inSlot.get(i), commands.get(i)))
-					.exceptionally(
-							(failure) -> new AcquireReply.Failed(RedisErrors.translate(RedisErrors.unwrap(failure)))))
-				.toList();
-			return CompletableFuture.allOf(replies.toArray(CompletableFuture[]::new))
-				.thenApply((ignored) -> replies.stream().map(CompletableFuture::join).toList());
-		}, AcquireReply.Failed::new);
 	}
 
 	private LockCommand command(Action action, LeaseRequest request) {
@@ -191,18 +175,31 @@ public final class RedisLockStore implements LockStore {
 				return new AcquireReply.Granted(token);
 			}
 			if (reply instanceof List<?> grant && grant.size() == 2) {
-				checkLater(current, request, number(grant.get(1)));
+				checkAfterTurn(current, request, number(grant.get(1)));
 				return new AcquireReply.Granted(number(grant.get(0)));
 			}
 			if (command.action() == Action.POLL) {
 				current.grants().open();
 			}
 			List<?> busy = (List<?>) reply;
-			checkLater(current, request, number(busy.get(4)));
-			String holder = new String((byte[]) busy.get(0), StandardCharsets.UTF_8);
-			return new AcquireReply.Busy(holder, LockStates.timeToLive(number(busy.get(1))), command.isQueued(),
-					LockStates.heldFor(holder, number(busy.get(2)), number(busy.get(3))));
+			checkAfterTurn(current, request, number(busy.get(4)));
+			String holder = Replies.text(busy.get(0));
+			return new AcquireReply.Busy(holder, Replies.timeToLive(number(busy.get(1))), command.isQueued(),
+					Replies.heldFor(holder, number(busy.get(2)), number(busy.get(3))));
 		});
+	}
+
+	@Override
+	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
+		Running current = running();
+		Action action = waitAction(current.grants());
+		return inEachSlot(requests, (inSlot) -> {
+			List<LockCommand> commands = inSlot.stream().map((request) -> command(action, request)).toList();
+			current.batcher().sendTogether(commands);
+			return Replies.all(IntStream.range(0, inSlot.size())
+				.mapToObj((i) -> confirmedReply(current, inSlot.get(i), commands.get(i))
+					.exceptionally((failure) -> new AcquireReply.Failed(RedisErrors.translate(failure)))));
+		}, AcquireReply.Failed::new);
 	}
 
 	@Override
@@ -218,7 +215,7 @@ public final class RedisLockStore implements LockStore {
 			Function<List<LeaseRequest>, CompletionStage<List<T>>> question,
 			Function<LockStoreException, T> unanswered) {
 		ClusterSlots slots = new ClusterSlots(this.keys);
-		if (running().commands().isOneSlot()) {
+		if (running().batcher().isOneSlot()) {
 			return slots.ask(requests, question, unanswered);
 		}
 		return question.apply(requests)
@@ -237,24 +234,22 @@ public final class RedisLockStore implements LockStore {
 			.flatMap((request) -> Stream.of(this.keys.lock(request.key()), this.keys.fence(request.key())))
 			.toArray(byte[][]::new);
 		byte[][] arguments = requests.stream()
-			.flatMap((request) -> List.of(LockCommand.bytes(request.owner()), LockCommand.millis(request.ttl()))
-				.stream())
+			.flatMap((request) -> Stream.of(LockCommand.bytes(request.owner()), LockCommand.millis(request.ttl())))
 			.toArray(byte[][]::new);
 		CompletionStage<List<RenewReply>> reply = run(RENEW, ScriptOutputType.MULTI,
 				(List<Object> held) -> held.stream().map((each) -> renewReply(number(each) != 0)).toList(), locks,
 				arguments);
-		return unlessMoving(reply, (slot, commands) -> {
-			List<CompletableFuture<RenewReply>> each = requests.stream()
-				.map((request) -> slot
-					.renew(commands, this.keys.lock(request.key()), LockCommand.bytes(request.owner()),
-							LockCommand.millis(request.ttl()))
-					.thenApply(RedisLockStore::renewReply)
-					.exceptionally((failure) -> RenewReply.UNKNOWN)
-					.toCompletableFuture())
-				.toList();
-			return CompletableFuture.allOf(each.toArray(CompletableFuture[]::new))
-				.thenApply((ignored) -> each.stream().map(CompletableFuture::join).toList());
-		});
+		return unlessMoving(reply,
+				(commands) -> Replies.all(requests.stream().map((request) -> renewMoving(commands, request))));
+	}
+
+	private CompletionStage<RenewReply> renewMoving(RedisClusterAsyncCommands<byte[], byte[]> commands,
+			LeaseRequest request) {
+		return this.movingSlot
+			.renew(commands, this.keys.lock(request.key()), LockCommand.bytes(request.owner()),
+					LockCommand.millis(request.ttl()))
+			.thenApply(RedisLockStore::renewReply)
+			.exceptionally((failure) -> RenewReply.UNKNOWN);
 	}
 
 	/**
@@ -264,14 +259,11 @@ public final class RedisLockStore implements LockStore {
 		List<LockCommand> commands = requests.stream()
 			.map((request) -> new LockCommand(Action.RENEW, this.keys.shared(request.key()), request))
 			.toList();
-		running().commands().sendTogether(commands);
-		List<CompletableFuture<RenewReply>> replies = commands.stream()
+		running().batcher().sendTogether(commands);
+		return Replies.all(commands.stream()
 			.map((command) -> command.reply()
 				.thenApply((held) -> renewReply(number(held) == 1))
-				.exceptionally(RedisLockStore::unknown))
-			.toList();
-		return CompletableFuture.allOf(replies.toArray(CompletableFuture[]::new))
-			.thenApply((ignored) -> replies.stream().map(CompletableFuture::join).toList());
+				.exceptionally(RedisLockStore::unknown)));
 	}
 
 	private static RenewReply unknown(Throwable failure) {
@@ -290,9 +282,9 @@ public final class RedisLockStore implements LockStore {
 	 * Cluster, and others have not.
 	 */
 	private <T> CompletionStage<T> unlessMoving(CompletionStage<T> reply,
-			BiFunction<MovingSlot, RedisClusterAsyncCommands<byte[], byte[]>, CompletionStage<T>> otherwise) {
+			Function<RedisClusterAsyncCommands<byte[], byte[]>, CompletionStage<T>> otherwise) {
 		return reply.exceptionallyCompose((failure) -> RedisErrors.isSlotMoving(failure)
-				? otherwise.apply(this.movingSlot, running().connection().connected())
+				? otherwise.apply(running().connection().connected().commands())
 				: CompletableFuture.failedStage(failure));
 	}
 
@@ -303,22 +295,22 @@ public final class RedisLockStore implements LockStore {
 
 	private CompletionStage<Boolean> release(Running current, LeaseRequest request) {
 		LockCommand command = command(Action.RELEASE, request);
-		current.commands().send(command);
+		current.batcher().send(command);
 		return command.reply().thenApply((reply) -> {
 			long answer = number(reply);
-			checkLater(current, request, Math.abs(answer));
+			checkAfterTurn(current, request, Math.abs(answer));
 			return answer > 0;
 		});
 	}
 
 	/**
-	 * Check a lock that is kept for a waiter after that time. If the waiter has not
-	 * asked, the others are served. The release script does this, also without an owner.
-	 * One check is enough for many hand-overs of a lock: after the last of them.
+	 * Check a lock when a waiter's turn is over. If the waiter has not asked, the others
+	 * are served. The release script does this, also without an owner. One check is
+	 * enough for many hand-overs of a lock: after the last of them.
 	 * @param request a request for the lock
 	 * @param millis how long the lock is kept, or less than 2 if it is not
 	 */
-	private void checkLater(Running current, LeaseRequest request, long millis) {
+	private void checkAfterTurn(Running current, LeaseRequest request, long millis) {
 		if (millis > 1) {
 			LeaseRequest check = new LeaseRequest(request.key(), (request.permits() == 1) ? NO_OWNER : NO_SHARED_OWNER,
 					Duration.ZERO);
@@ -346,7 +338,7 @@ public final class RedisLockStore implements LockStore {
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
 		if (request.permits() > 1) {
 			LockCommand command = command(Action.KEEP, request);
-			running().commands().send(command);
+			running().batcher().send(command);
 			return command.reply().thenApply((reply) -> number(reply) == 1);
 		}
 		byte[] owner = LockCommand.bytes(request.owner());
@@ -354,63 +346,46 @@ public final class RedisLockStore implements LockStore {
 		return unlessMoving(
 				run(this.scripts.keep(), ScriptOutputType.INTEGER, (Long reply) -> reply == 1,
 						this.keys.all(request.key()), owner, ttl),
-				(slot, commands) -> slot.keep(commands, this.keys.lock(request.key()), owner, ttl));
+				(commands) -> this.movingSlot.keep(commands, this.keys.lock(request.key()), owner, ttl));
 	}
 
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
-		return inspect(key, this.keys.lock(key));
+		return inspect(key, this.keys.lock(key), false);
 	}
 
-	private CompletionStage<LockState> inspect(String key, byte[] lock) {
+	/**
+	 * Return the state of a lock.
+	 * @param take whether to take the lock from its holder afterwards
+	 */
+	private CompletionStage<LockState> inspect(String key, byte[] lock, boolean take) {
 		byte[][] keys = this.keys.shared(lock);
-		CompletionStage<LockState> state = run(INSPECT, ScriptOutputType.MULTI,
-				(List<Object> reply) -> LockStates.read(key, reply), keys,
-				LockCommand.bytes(Integer.toString(MAX_WAITERS)));
-		return unlessMoving(state,
-				(slot, commands) -> slot.look(commands, keys, false).thenApply((reply) -> LockStates.read(key, reply)));
+		Function<List<Object>, LockState> reader = (reply) -> Replies.lockState(key, reply);
+		CompletionStage<LockState> state = run(take ? this.scripts.forceRelease() : INSPECT, ScriptOutputType.MULTI,
+				reader, keys, LockCommand.bytes(Integer.toString(MAX_WAITERS)));
+		return unlessMoving(state, (commands) -> this.movingSlot.inspect(commands, keys, take).thenApply(reader));
 	}
 
 	@Override
 	public CompletionStage<LockPage> scan(@Nullable String cursor, int size) {
-		KeyScan scan = new KeyScan(servers(), this.keys, size);
-		return scan.from(cursor).thenCompose((page) -> {
-			List<CompletableFuture<LockState>> states = page.locks()
-				.stream()
-				.map((lock) -> inspect(lock.key(), lock.lock()).toCompletableFuture())
-				.toList();
-			return CompletableFuture.allOf(states.toArray(CompletableFuture[]::new))
-				.thenApply((ignored) -> new LockPage(
-						states.stream().map(CompletableFuture::join).filter((state) -> state.holder() != null).toList(),
-						page.next()));
-		});
+		RedisServers servers = running().connection().connected();
+		return new KeyScan(servers, this.keys, size, (found) -> inspect(found.key(), found.lock(), false)).from(cursor);
 	}
 
 	@Override
 	public CompletionStage<LockState> forceRelease(String key) {
 		Running current = running();
-		byte[][] keys = this.keys.shared(key);
-		CompletionStage<LockState> before = run(this.scripts.forceRelease(), ScriptOutputType.MULTI,
-				(List<Object> reply) -> LockStates.read(key, reply), keys,
-				LockCommand.bytes(Integer.toString(MAX_WAITERS)));
-		return unlessMoving(before,
-				(slot, commands) -> slot.look(commands, keys, true).thenApply((reply) -> LockStates.read(key, reply)))
-			.thenApply((state) -> {
-				if (state.holder() != null) {
-					checkLater(current, new LeaseRequest(key, NO_OWNER, TURN), TURN.toMillis());
-				}
-				return state;
-			});
+		return inspect(key, this.keys.lock(key), true).thenApply((state) -> {
+			if (state.holder() != null) {
+				checkAfterTurn(current, new LeaseRequest(key, NO_OWNER, TURN), TURN.toMillis());
+			}
+			return state;
+		});
 	}
 
 	@Override
 	public CompletionStage<StoreStatus> status() {
-		return servers().status();
-	}
-
-	private RedisServers servers() {
-		Running current = running();
-		return current.factory().servers(current.connection().connected());
+		return running().connection().connected().status();
 	}
 
 	@Override
@@ -436,25 +411,25 @@ public final class RedisLockStore implements LockStore {
 		LockConnectionFactory factory = new LockConnectionFactory(this.connection);
 		factory.afterPropertiesSet();
 		factory.start();
-		LockConnection<RedisClusterAsyncCommands<byte[], byte[]>> connection = new LockConnection<>(factory::connect,
+		LockConnection<RedisServers> connection = new LockConnection<>(factory::connect,
 				(replaced) -> factory.resetConnection(), factory::reconnectFailure);
 		ReplicationGuard guard = (this.replicas.count() > 0)
-				? ReplicationGuard.connecting(factory::connectSeparately, this.replicas) : null;
+				? new ReplicationGuard(factory::connectSeparately, this.replicas) : null;
 		String channel = this.channels + instance;
 		GrantSubscription grants = new GrantSubscription("Redis", factory::connectPubSub, channel, listener);
-		LockCommands commands = new LockCommands(connection::connected, connection::failed, factory.executor(),
-				this.cluster, this.scripts, this.movingSlot);
+		CommandBatcher batcher = new CommandBatcher(() -> connection.connected().commands(), connection::failed,
+				factory.executor(), this.cluster, this.scripts, this.movingSlot);
 		LockStoreUnavailableException replaced = new LockStoreUnavailableException("The connection was replaced", null);
-		connection.whenReplaced(() -> commands.abandonCalls(replaced), () -> {
+		connection.whenReplaced(() -> batcher.abandonCalls(replaced), () -> {
 			grants.openAgain();
 			if (guard != null) {
 				guard.reconnect(replaced);
 			}
 		});
-		this.running = new Running(factory, connection, commands, grants, guard, new ConcurrentHashMap<>());
+		this.running = new Running(factory, connection, batcher, grants, guard, new ConcurrentHashMap<>());
 		CompletionStage<Void> connected = (guard != null)
 				? connection.firstAttempt().thenCompose((ignored) -> guard.firstAttempt()) : connection.firstAttempt();
-		return connected.thenCompose((ignored) -> tryOut(instance));
+		return connected.thenCompose((ignored) -> selfTest(instance));
 	}
 
 	/**
@@ -462,11 +437,12 @@ public final class RedisLockStore implements LockStore {
 	 * before the first caller, which may not want to wait, and shows at the start what
 	 * Redis refuses. It leaves nothing in Redis.
 	 */
-	private CompletionStage<Void> tryOut(String instance) {
+	private CompletionStage<Void> selfTest(String instance) {
 		LeaseRequest request = new LeaseRequest("distributed-lock-start:" + instance, instance + "#0",
 				Duration.ofSeconds(10));
 		return acquire(request, false).thenCompose((reply) -> release(request))
-			.thenCompose((released) -> running().connection().connected().del(this.keys.fence(request.key())))
+			.thenCompose(
+					(released) -> running().connection().connected().commands().del(this.keys.fence(request.key())))
 			.thenAccept((deleted) -> {
 			});
 	}
@@ -491,8 +467,8 @@ public final class RedisLockStore implements LockStore {
 
 	private <T, R> CompletionStage<R> run(LuaScript script, ScriptOutputType output, Function<T, R> reader,
 			byte[][] keys, byte[]... arguments) {
-		LockConnection<RedisClusterAsyncCommands<byte[], byte[]>> connection = running().connection();
-		return LuaScripts.<T, R>run(connection.connected(), script, output, reader, keys, arguments)
+		LockConnection<RedisServers> connection = running().connection();
+		return script.<T, R>run(connection.connected().commands(), output, reader, keys, arguments)
 			.exceptionallyCompose((failure) -> CompletableFuture.failedStage(connection.failed(failure)));
 	}
 
@@ -503,9 +479,9 @@ public final class RedisLockStore implements LockStore {
 	/**
 	 * Everything that exists from the start to the stop of the store.
 	 */
-	private record Running(LockConnectionFactory factory,
-			LockConnection<RedisClusterAsyncCommands<byte[], byte[]>> connection, LockCommands commands,
-			GrantSubscription grants, @Nullable ReplicationGuard guard, ConcurrentMap<LeaseRequest, Long> kept) {
+	private record Running(LockConnectionFactory factory, LockConnection<RedisServers> connection,
+			CommandBatcher batcher, GrantSubscription grants, @Nullable ReplicationGuard guard,
+			ConcurrentMap<LeaseRequest, Long> kept) {
 
 	}
 

@@ -29,7 +29,7 @@ public class RedisLockTemplate extends LockTemplate {
 	 * Create a template.
 	 * @param store the locks on Redis: one, or a quorum of several
 	 * @param settings the settings
-	 * @param listeners are told what happens to the locks
+	 * @param listeners the listeners for lock events
 	 */
 	public RedisLockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners) {
 		super(store, settings, listeners);

@@ -1,18 +1,21 @@
 package io.distributedlock.redis;
 
-import java.util.LinkedHashMap;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.Collectors;
 
+import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.EvictionPolicy;
 import io.distributedlock.redis.internal.KeyScan;
+import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.StoreStatus;
 import io.lettuce.core.KeyScanCursor;
 import io.lettuce.core.ScanArgs;
 import io.lettuce.core.ScanCursor;
+import io.lettuce.core.api.StatefulConnection;
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.cluster.SlotHash;
 import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
@@ -20,113 +23,98 @@ import io.lettuce.core.cluster.models.partitions.RedisClusterNode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The servers that have locks: all masters of a Cluster, or the only one.
+ * The servers behind a connection: the masters of a Cluster that are known at the moment,
+ * or a single server, whose id is empty.
  */
-interface RedisServers extends KeyScan.Nodes {
+final class RedisServers implements KeyScan.Nodes {
+
+	private final StatefulConnection<byte[], byte[]> connection;
+
+	private final RedisClusterAsyncCommands<byte[], byte[]> commands;
+
+	RedisServers(StatefulConnection<byte[], byte[]> connection) {
+		this.connection = connection;
+		this.commands = (connection instanceof StatefulRedisClusterConnection<byte[], byte[]> cluster) ? cluster.async()
+				: ((StatefulRedisConnection<byte[], byte[]>) connection).async();
+	}
 
 	/**
-	 * Return the ids of the servers, in order.
+	 * Return commands that find their server by their keys.
 	 */
-	List<String> ids();
+	RedisClusterAsyncCommands<byte[], byte[]> commands() {
+		return this.commands;
+	}
+
+	/**
+	 * Return the commands of one server.
+	 */
+	CompletionStage<RedisClusterAsyncCommands<byte[], byte[]>> commands(String id) {
+		if (this.connection instanceof StatefulRedisClusterConnection<byte[], byte[]> cluster) {
+			return cluster.getConnectionAsync(id).thenApply((node) -> node.async());
+		}
+		return CompletableFuture.completedStage(this.commands);
+	}
 
 	/**
 	 * Return the id of the server that has a key, or null if it is not known.
 	 */
-	@Nullable String idOf(byte[] key);
-
-	/**
-	 * Return the commands of a server.
-	 */
-	CompletionStage<RedisClusterAsyncCommands<byte[], byte[]>> commands(String id);
-
-	/**
-	 * Return the eviction policies of the servers, with a warning for each server that
-	 * may remove locks.
-	 */
-	default CompletionStage<StoreStatus> status() {
-		Map<String, CompletableFuture<EvictionPolicy>> policies = new LinkedHashMap<>();
-		ids().forEach((id) -> policies.put(id.isEmpty() ? "Redis" : "Redis node " + id,
-				commands(id).thenCompose((commands) -> commands.info("memory"))
-					.thenApply(EvictionPolicy::read)
-					.exceptionally((failure) -> EvictionPolicy.UNKNOWN)
-					.toCompletableFuture()));
-		return CompletableFuture.allOf(policies.values().toArray(CompletableFuture[]::new)).thenApply((ignored) -> {
-			String all = policies.values()
-				.stream()
-				.map((policy) -> policy.join().policy())
-				.distinct()
-				.sorted()
-				.collect(Collectors.joining(", "));
-			return new StoreStatus(Map.of("evictionPolicy", all),
-					policies.entrySet()
-						.stream()
-						.flatMap((server) -> server.getValue().join().warnings(server.getKey()).stream())
-						.toList());
-		});
-	}
-
-	@Override
-	default @Nullable String firstFrom(String id) {
-		return ids().stream().filter((each) -> each.compareTo(id) >= 0).findFirst().orElse(null);
-	}
-
-	@Override
-	default CompletionStage<KeyScanCursor<byte[]>> scan(String id, ScanCursor cursor, ScanArgs arguments) {
-		return commands(id).thenCompose((commands) -> commands.scan(cursor, arguments));
-	}
-
-	/**
-	 * The only server, with an empty text as its id.
-	 *
-	 * @param commands its commands
-	 */
-	record Single(RedisClusterAsyncCommands<byte[], byte[]> commands) implements RedisServers {
-
-		@Override
-		public List<String> ids() {
-			return List.of("");
+	@Nullable String idOf(byte[] key) {
+		if (this.connection instanceof StatefulRedisClusterConnection<byte[], byte[]> cluster) {
+			RedisClusterNode master = cluster.getPartitions().getMasterBySlot(SlotHash.getSlot(key));
+			return (master != null) ? master.getNodeId() : null;
 		}
-
-		@Override
-		public String idOf(byte[] key) {
-			return "";
-		}
-
-		@Override
-		public CompletionStage<RedisClusterAsyncCommands<byte[], byte[]>> commands(String id) {
-			return CompletableFuture.completedStage(this.commands);
-		}
-
+		return "";
 	}
 
-	/**
-	 * The masters of a Cluster, as far as they are known at the moment.
-	 *
-	 * @param cluster the connection to all of them
-	 */
-	record Masters(StatefulRedisClusterConnection<byte[], byte[]> cluster) implements RedisServers {
-
-		@Override
-		public List<String> ids() {
-			return this.cluster.getPartitions()
+	private List<String> ids() {
+		if (this.connection instanceof StatefulRedisClusterConnection<byte[], byte[]> cluster) {
+			return cluster.getPartitions()
 				.stream()
 				.filter((node) -> node.getRole().isUpstream())
 				.map(RedisClusterNode::getNodeId)
 				.sorted()
 				.toList();
 		}
+		return List.of("");
+	}
 
-		@Override
-		public @Nullable String idOf(byte[] key) {
-			RedisClusterNode master = this.cluster.getPartitions().getMasterBySlot(SlotHash.getSlot(key));
-			return (master != null) ? master.getNodeId() : null;
-		}
+	@Override
+	public @Nullable String firstFrom(String id) {
+		return ids().stream().filter((each) -> each.compareTo(id) >= 0).findFirst().orElse(null);
+	}
 
-		@Override
-		public CompletionStage<RedisClusterAsyncCommands<byte[], byte[]>> commands(String id) {
-			return this.cluster.getConnectionAsync(id).thenApply((connection) -> connection.async());
-		}
+	@Override
+	public CompletionStage<KeyScanCursor<byte[]>> scan(String id, ScanCursor cursor, ScanArgs arguments) {
+		return commands(id).thenCompose((commands) -> commands.scan(cursor, arguments));
+	}
 
+	/**
+	 * Return the eviction policies of the servers, with a warning for each server that
+	 * may remove locks.
+	 */
+	CompletionStage<StoreStatus> status() {
+		List<String> ids = ids();
+		return Replies.all(ids.stream().map(this::evictionPolicy)).thenApply((policies) -> {
+			List<String> warnings = new ArrayList<>();
+			for (int i = 0; i < ids.size(); i++) {
+				warnings.addAll(policies.get(i).warnings(ids.get(i).isEmpty() ? "Redis" : "Redis node " + ids.get(i)));
+			}
+			List<String> names = policies.stream().map(EvictionPolicy::policy).distinct().sorted().toList();
+			return new StoreStatus(Map.of("evictionPolicy", String.join(", ", names)), List.copyOf(warnings));
+		});
+	}
+
+	private CompletionStage<EvictionPolicy> evictionPolicy(String id) {
+		return commands(id).thenCompose((server) -> server.info("memory"))
+			.thenApply(EvictionPolicy::read)
+			.exceptionally((failure) -> EvictionPolicy.UNKNOWN);
+	}
+
+	/**
+	 * Begin to close the connection.
+	 */
+	void disconnect() {
+		Connections.close(this.connection);
 	}
 
 }

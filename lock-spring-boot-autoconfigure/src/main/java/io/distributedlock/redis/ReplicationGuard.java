@@ -1,51 +1,75 @@
 package io.distributedlock.redis;
 
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
+import io.distributedlock.LockNotReplicatedException;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.redis.LockConnectionFactory.SeparateConnection;
+import io.distributedlock.redis.internal.LuaScript;
+import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.AcquireReply.Granted;
+import io.lettuce.core.ScriptOutputType;
+import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
  * Refuses a granted lock unless enough replicas have it, so that the lock survives when
  * one of them takes over.
+ * <p>
+ * {@code WAIT} blocks its connection, so the guard has its own. {@code WAIT} counts the
+ * replicas that have the writes of the same connection, so each granted lock is renewed
+ * on it: replicas that have this write have all earlier ones, too. Each server gets one
+ * {@code WAIT} at a time, and locks that are granted meanwhile share the next one.
  */
 final class ReplicationGuard {
 
 	private static final Log logger = LogFactory.getLog(ReplicationGuard.class);
 
-	private final LockConnection<SeparateConnection> connection;
+	private static final int MAX_GRANTS = 256;
+
+	/**
+	 * How much longer than Redis itself to wait for its answer.
+	 */
+	private static final Duration PATIENCE = Duration.ofSeconds(1);
+
+	/**
+	 * How long after a question the connection is taken to be alive.
+	 */
+	private static final long FRESH = Duration.ofMillis(100).toNanos();
+
+	private final LockConnection<RedisServers> connection;
 
 	private final RequiredReplicas required;
 
-	/**
-	 * The waits, by the id of their server.
-	 */
-	private final ConcurrentMap<String, ReplicaWait> waits = new ConcurrentHashMap<>();
-
-	private ReplicationGuard(LockConnection<SeparateConnection> connection, RequiredReplicas required) {
-		this.connection = connection;
-		this.required = required;
-	}
+	private final ConcurrentMap<String, Backlog> byServer = new ConcurrentHashMap<>();
 
 	/**
 	 * Create a guard that begins to connect.
 	 * @param connector makes a separate connection
 	 */
-	static ReplicationGuard connecting(Supplier<SeparateConnection> connector, RequiredReplicas required) {
-		return new ReplicationGuard(new LockConnection<>(connector, (replaced) -> {
+	ReplicationGuard(Supplier<RedisServers> connector, RequiredReplicas required) {
+		this.required = required;
+		this.connection = new LockConnection<>(connector, (replaced) -> {
 			if (replaced != null) {
-				replaced.closer().run();
+				replaced.disconnect();
 			}
-		}, () -> null), required);
+		}, () -> null);
 	}
 
 	/**
@@ -63,11 +87,18 @@ final class ReplicationGuard {
 	}
 
 	/**
-	 * Prepare for the grant of a lock that is being acquired.
+	 * Ping the server of a lock that is being acquired, unless it was asked just before.
+	 * A load balancer may have forgotten both this connection and that for acquisitions.
+	 * Callers that do not wait have no time to discover one after the other.
 	 */
-	void expect(LockCommand command) {
+	void verifyConnection(LockCommand command) {
 		try {
-			replicaWait(command.lock()).verifyConnection();
+			Backlog backlog = backlog(command);
+			long now = System.nanoTime();
+			if (now - backlog.askedAt().get() > FRESH) {
+				backlog.askedAt().set(now);
+				commands(backlog).thenCompose(RedisClusterAsyncCommands::ping);
+			}
 		}
 		catch (LockStoreException ex) {
 			logger.trace("There is no connection yet to ask for replicas", ex);
@@ -83,7 +114,7 @@ final class ReplicationGuard {
 			return CompletableFuture.completedStage(reply);
 		}
 		try {
-			return replicaWait(command.lock()).confirm(command).whenComplete((ignored, failure) -> {
+			return confirm(command).whenComplete((ignored, failure) -> {
 				if (failure != null) {
 					this.connection.failed(failure);
 				}
@@ -94,16 +125,126 @@ final class ReplicationGuard {
 		}
 	}
 
-	private ReplicaWait replicaWait(byte[] lock) {
-		String server = servers().idOf(lock);
+	/**
+	 * Wait until enough replicas have a lock.
+	 * @return a stage that fails if they do not, or if the owner has lost the lock
+	 */
+	CompletionStage<Void> confirm(LockCommand command) {
+		Backlog backlog = backlog(command);
+		Grant grant = new Grant(command, new CompletableFuture<>());
+		backlog.grants().add(grant);
+		askIfIdle(backlog);
+		return grant.confirmed();
+	}
+
+	private Backlog backlog(LockCommand command) {
+		String server = this.connection.connected().idOf(command.lock());
 		if (server == null) {
 			throw new LockStoreUnavailableException("no node of the Cluster is known to have the lock", null);
 		}
-		return this.waits.computeIfAbsent(server, (id) -> new ReplicaWait(() -> servers().commands(id), this.required));
+		return this.byServer.computeIfAbsent(server, (id) -> new Backlog(id, new ConcurrentLinkedQueue<>(),
+				new AtomicBoolean(), new AtomicLong(System.nanoTime())));
 	}
 
-	private RedisServers servers() {
-		return this.connection.connected().servers();
+	private CompletionStage<RedisClusterAsyncCommands<byte[], byte[]>> commands(Backlog backlog) {
+		return CompletableFuture.completedStage(backlog.server())
+			.thenCompose((server) -> this.connection.connected().commands(server));
+	}
+
+	/**
+	 * Ask for all waiting grants, unless a question is under way. Its end calls this
+	 * method again.
+	 */
+	private void askIfIdle(Backlog backlog) {
+		while (!backlog.grants().isEmpty() && backlog.asking().compareAndSet(false, true)) {
+			List<Grant> grants = nextBatch(backlog);
+			CompletionStage<Void> answered = ask(backlog, grants).toCompletableFuture()
+				.orTimeout(this.required.timeout().plus(PATIENCE).toNanos(), TimeUnit.NANOSECONDS);
+			answered.whenComplete((ignored, failure) -> {
+				backlog.asking().set(false);
+				if (failure != null) {
+					grants.forEach((grant) -> grant.confirmed().completeExceptionally(translate(failure)));
+				}
+				askIfIdle(backlog);
+			});
+		}
+	}
+
+	private static List<Grant> nextBatch(Backlog backlog) {
+		List<Grant> grants = new ArrayList<>();
+		Grant grant = backlog.grants().poll();
+		while (grant != null) {
+			grants.add(grant);
+			grant = (grants.size() < MAX_GRANTS) ? backlog.grants().poll() : null;
+		}
+		return grants;
+	}
+
+	private CompletionStage<Void> ask(Backlog backlog, List<Grant> grants) {
+		backlog.askedAt().set(System.nanoTime());
+		return commands(backlog).thenCompose((commands) -> {
+			List<CompletionStage<Long>> renewals = grants.stream()
+				.map((grant) -> renew(commands, grant.command()))
+				.toList();
+			return commands.waitForReplication(this.required.count(), this.required.timeout().toMillis())
+				.thenAccept((replicas) -> {
+					for (int i = 0; i < grants.size(); i++) {
+						decide(grants.get(i).confirmed(), renewals.get(i), replicas);
+					}
+				});
+		});
+	}
+
+	/**
+	 * Renew a lock, with the source of the script. If Redis did not know its digest, the
+	 * script would be sent again after the {@code WAIT}.
+	 */
+	private static CompletionStage<Long> renew(RedisClusterAsyncCommands<byte[], byte[]> commands,
+			LockCommand command) {
+		LuaScript script = command.isShared() ? LockScripts.RENEW_ONE_SHARED : LockScripts.RENEW_ONE;
+		byte[][] keys = command.isShared() ? new byte[][] { command.lock(), command.keys()[3] }
+				: new byte[][] { command.lock() };
+		return script.runSource(commands, ScriptOutputType.INTEGER, Function.<Long>identity(), keys, command.owner(),
+				command.ttl());
+	}
+
+	private void decide(CompletableFuture<Void> confirmed, CompletionStage<Long> renewal, long replicas) {
+		renewal.whenComplete((held, failure) -> {
+			if (failure != null) {
+				confirmed.completeExceptionally(failure);
+			}
+			else if (held == 0) {
+				confirmed.completeExceptionally(new LockStoreUnavailableException(
+						"the lock was lost before it was known whether replicas have it", null));
+			}
+			else if (replicas < this.required.count()) {
+				confirmed.completeExceptionally(new LockNotReplicatedException(
+						"%d replica(s) had the lock within %d ms, and 'distributed-lock.redis.min-replicas' is %d"
+							.formatted(replicas, this.required.timeout().toMillis(), this.required.count()),
+						null));
+			}
+			else {
+				confirmed.complete(null);
+			}
+		});
+	}
+
+	private static Throwable translate(Throwable failure) {
+		Throwable cause = RedisErrors.unwrap(failure);
+		boolean temporary = cause instanceof TimeoutException || RedisErrors.isReadOnly(cause);
+		return temporary ? new LockStoreUnavailableException("it is not known whether replicas have the lock", cause)
+				: RedisErrors.translate(cause);
+	}
+
+	private record Grant(LockCommand command, CompletableFuture<Void> confirmed) {
+
+	}
+
+	/**
+	 * The grants of one server that need the next {@code WAIT}.
+	 */
+	private record Backlog(String server, Queue<Grant> grants, AtomicBoolean asking, AtomicLong askedAt) {
+
 	}
 
 }

@@ -3,7 +3,6 @@ package io.distributedlock.redis;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -27,7 +26,6 @@ import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.ReplicatedRedis;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.ByteArrayCodec;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
@@ -313,13 +311,14 @@ class ReplicationIntegrationTests {
 		RedisClient client = RedisClient
 			.create(RedisURI.create(this.redis.master().host(), this.redis.master().port()));
 		try {
-			RedisAsyncCommands<byte[], byte[]> commands = client.connect(ByteArrayCodec.INSTANCE).async();
-			ReplicaWait wait = new ReplicaWait(() -> CompletableFuture.completedStage(commands), ONE);
+			RedisServers master = new RedisServers(client.connect(ByteArrayCodec.INSTANCE));
+			ReplicationGuard guard = new ReplicationGuard(() -> master, ONE);
+			guard.firstAttempt().toCompletableFuture().join();
 			this.redis.master().cli("SET", "lock:{k}", request.owner(), "PX", "2000");
-			assertThat(wait.confirm(command)).succeedsWithin(Duration.ofSeconds(10));
+			assertThat(guard.confirm(command)).succeedsWithin(Duration.ofSeconds(10));
 			assertThat((Long) this.redis.replica().cli("PTTL", "lock:{k}")).isGreaterThan(2000);
 			this.redis.master().cli("SET", "lock:{k}", "another", "PX", "2000");
-			assertThat(wait.confirm(command)).failsWithin(Duration.ofSeconds(10))
+			assertThat(guard.confirm(command)).failsWithin(Duration.ofSeconds(10))
 				.withThrowableThat()
 				.withMessageContaining("the lock was lost before it was known whether replicas have it");
 			assertThat((Long) this.redis.master().cli("PTTL", "lock:{k}")).isLessThanOrEqualTo(2000);

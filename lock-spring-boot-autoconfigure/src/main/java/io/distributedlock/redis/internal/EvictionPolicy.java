@@ -2,7 +2,6 @@ package io.distributedlock.redis.internal;
 
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /**
  * Eviction policy of a server. It may remove locks to make room for other keys.
@@ -26,16 +25,9 @@ public record EvictionPolicy(String policy, boolean limited) {
 	 * @return the policy
 	 */
 	public static EvictionPolicy read(String memory) {
-		Map<String, String> properties = properties(memory);
+		Map<String, String> properties = Replies.info(memory);
 		String policy = properties.get("maxmemory_policy");
 		return (policy != null) ? new EvictionPolicy(policy, !"0".equals(properties.get("maxmemory"))) : UNKNOWN;
-	}
-
-	private static Map<String, String> properties(String info) {
-		return info.lines()
-			.filter((line) -> line.indexOf(':') > 0)
-			.collect(Collectors.toMap((line) -> line.substring(0, line.indexOf(':')),
-					(line) -> line.substring(line.indexOf(':') + 1).trim(), (first, second) -> second));
 	}
 
 	/**

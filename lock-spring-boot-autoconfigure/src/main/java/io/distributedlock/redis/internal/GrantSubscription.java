@@ -25,7 +25,7 @@ import org.springframework.core.NestedExceptionUtils;
  * connects when it is first needed: an instance that never waits has no such connection.
  * <p>
  * An owner token means that it is the turn of this owner, {@code revoked <owner token>}
- * that its lock was taken by force. Both are no more than reasons to ask Redis.
+ * that its lock was taken by force. Both are only reasons to ask Redis.
  *
  * @since 1.0
  */
@@ -117,7 +117,7 @@ public final class GrantSubscription {
 		Long failed = this.failedAt;
 		boolean wait = failed != null && System.nanoTime() - failed < RETRY_DELAY;
 		if (!wait) {
-			connectIn(State.IDLE);
+			connectIf(State.IDLE);
 		}
 	}
 
@@ -125,10 +125,10 @@ public final class GrantSubscription {
 	 * Replace the connections in the background if the subscription is open.
 	 */
 	public void openAgain() {
-		connectIn(State.OPEN);
+		connectIf(State.OPEN);
 	}
 
-	private void connectIn(State expected) {
+	private void connectIf(State expected) {
 		if (this.state.compareAndSet(expected, State.OPENING)) {
 			Thread thread = new Thread(this::connect, "distributed-lock-subscribe");
 			thread.setDaemon(true);

@@ -3,23 +3,23 @@ package io.distributedlock.redis.internal;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
+import io.distributedlock.store.LockPage;
+import io.distributedlock.store.LockState;
 import io.lettuce.core.KeyScanCursor;
 import io.lettuce.core.ScanArgs;
 import io.lettuce.core.ScanCursor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the keys of locks with {@code SCAN}, page by page, on one node after the other in
- * the order of their ids. Nodes that come or go meanwhile do not affect the others.
+ * Finds held locks with {@code SCAN}, page by page, on one node after the other in the
+ * order of their ids. Nodes that come or go meanwhile do not affect the others.
  * <p>
  * A cursor is {@code <node id>:<cursor of that node>}.
  *
@@ -46,6 +46,8 @@ public final class KeyScan {
 
 	private final int size;
 
+	private final Function<Found, CompletionStage<LockState>> inspector;
+
 	private final Map<ByteBuffer, Found> found = new LinkedHashMap<>();
 
 	private int steps;
@@ -55,20 +57,22 @@ public final class KeyScan {
 	 * @param nodes where to look
 	 * @param keys the names of the keys
 	 * @param size about how many keys to find
+	 * @param inspector returns the state of a lock. Locks without a holder are left out
 	 */
-	public KeyScan(Nodes nodes, LockKeys keys, int size) {
+	public KeyScan(Nodes nodes, LockKeys keys, int size, Function<Found, CompletionStage<LockState>> inspector) {
 		this.nodes = nodes;
 		this.keys = keys;
 		this.size = size;
+		this.inspector = inspector;
 	}
 
 	/**
-	 * Find the keys of the page. Call this method once.
+	 * Find the held locks of the page. Call this method once.
 	 * @param cursor the start of the page, or null for the first page
 	 * @return the page
 	 * @throws IllegalArgumentException if the cursor is invalid
 	 */
-	public CompletionStage<Page> from(@Nullable String cursor) {
+	public CompletionStage<LockPage> from(@Nullable String cursor) {
 		if (cursor == null) {
 			return step("", ScanCursor.INITIAL);
 		}
@@ -81,23 +85,21 @@ public final class KeyScan {
 
 	/**
 	 * Take the next step.
-	 * @param from the id of a node, or of one that would stand before it
+	 * @param from the id of a node, or of one that sorts before it
 	 * @param cursor the cursor of the node with that id
 	 */
-	private CompletionStage<Page> step(String from, ScanCursor cursor) {
+	private CompletionStage<LockPage> step(String from, ScanCursor cursor) {
 		String node = this.nodes.firstFrom(from);
 		if (node == null || this.found.size() >= this.size || this.steps >= MAX_STEPS) {
-			return CompletableFuture.completedStage(new Page(List.copyOf(this.found.values()),
-					(node != null) ? from + ":" + cursor.getCursor() : null));
+			return page((node != null) ? from + ":" + cursor.getCursor() : null);
 		}
 		this.steps++;
 		ScanArgs arguments = ScanArgs.Builder.matches(this.keys.pattern()).limit(Math.max(this.size, MIN_STEP));
 		return this.nodes.scan(node, node.equals(from) ? cursor : ScanCursor.INITIAL, arguments)
-			.exceptionallyCompose(
-					(failure) -> CompletableFuture.failedStage(RedisErrors.translate(RedisErrors.unwrap(failure))))
+			.exceptionallyCompose((failure) -> CompletableFuture.failedStage(RedisErrors.translate(failure)))
 			.thenCompose((step) -> {
 				step.getKeys().forEach((lock) -> add(lock, node));
-				// Ids are hexadecimal, so this one stands after that of the node
+				// Ids are hexadecimal, so this one sorts after that of the node
 				return step.isFinished() ? step(node + "0", ScanCursor.INITIAL)
 						: step(node, ScanCursor.of(step.getCursor()));
 			});
@@ -106,8 +108,14 @@ public final class KeyScan {
 	private void add(byte[] lock, String node) {
 		String key = this.keys.key(lock);
 		if (key != null) {
-			this.found.computeIfAbsent(ByteBuffer.wrap(lock), (ignored) -> new Found(key, lock)).nodes.add(node);
+			this.found.putIfAbsent(ByteBuffer.wrap(lock), new Found(key, lock, node));
 		}
+	}
+
+	private CompletionStage<LockPage> page(@Nullable String next) {
+		return Replies.all(this.found.values().stream().map(this.inspector))
+			.thenApply(
+					(states) -> new LockPage(states.stream().filter((state) -> state.holder() != null).toList(), next));
 	}
 
 	/**
@@ -116,7 +124,7 @@ public final class KeyScan {
 	public interface Nodes {
 
 		/**
-		 * Return the id of the first node that does not stand before the given one.
+		 * Return the id of the first node that does not sort before the given one.
 		 * @param id the id: hexadecimal, and as long as that of every other node
 		 * @return the id of the node, or null if there is none
 		 */
@@ -125,63 +133,23 @@ public final class KeyScan {
 		/**
 		 * Take one step.
 		 * @param id the id of the node
-		 * @param cursor where to go on
+		 * @param cursor where to continue
 		 * @param arguments what to look for
-		 * @return what was found, and where to go on
+		 * @return what was found, and where to continue
 		 */
 		CompletionStage<KeyScanCursor<byte[]>> scan(String id, ScanCursor cursor, ScanArgs arguments);
 
 	}
 
 	/**
-	 * Page of keys.
+	 * Lock that was found.
 	 *
-	 * @param locks the locks
-	 * @param next where the next page begins, or null if this is the last one
+	 * @param key its key, as {@link LockKeys#key} returns it
+	 * @param lock its Redis key
+	 * @param node the id of the first node on which this page has found it
 	 */
-	public record Page(List<Found> locks, @Nullable String next) {
-
-	}
-
-	/**
-	 * A lock that was found.
-	 */
-	public static final class Found {
-
-		private final String key;
-
-		private final byte[] lock;
-
-		private final Set<String> nodes = new LinkedHashSet<>(2);
-
-		private Found(String key, byte[] lock) {
-			this.key = key;
-			this.lock = lock;
-		}
-
-		/**
-		 * Return the key of the lock.
-		 * @return the key, as {@link LockKeys#key} returns it
-		 */
-		public String key() {
-			return this.key;
-		}
-
-		/**
-		 * Return the lock.
-		 * @return its Redis key
-		 */
-		public byte[] lock() {
-			return this.lock;
-		}
-
-		/**
-		 * Return where it was found.
-		 * @return the ids of the nodes that have it
-		 */
-		public Set<String> nodes() {
-			return this.nodes;
-		}
+	@SuppressWarnings("ArrayRecordComponent") // never compared
+	public record Found(String key, byte[] lock, String node) {
 
 	}
 

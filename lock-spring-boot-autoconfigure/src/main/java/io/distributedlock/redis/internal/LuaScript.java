@@ -8,11 +8,22 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+import io.lettuce.core.RedisNoScriptException;
+import io.lettuce.core.ScriptOutputType;
+import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.io.ClassPathResource;
 
 /**
- * A script from {@code .lua} files.
+ * Script from {@code .lua} files. It runs by its digest, and its source is sent if Redis
+ * does not know it: Redis forgets all scripts with {@code SCRIPT FLUSH} or a restart.
+ * Later commands may overtake a script that is sent again.
  *
  * @since 1.0
  */
@@ -64,7 +75,7 @@ public final class LuaScript {
 	}
 
 	/**
-	 * Write a text as Lua reads it.
+	 * Quote a text for Lua.
 	 * @param text any text
 	 * @return a literal, in which all but letters and digits is escaped
 	 */
@@ -91,6 +102,84 @@ public final class LuaScript {
 	 */
 	public String digest() {
 		return this.digest;
+	}
+
+	/**
+	 * Run the script by its digest.
+	 * @param <T> the type of the result, as Lettuce defines it for the output type
+	 * @param <R> the type that the reader returns
+	 * @param commands the connection to run it on
+	 * @param output the form of its result
+	 * @param reader converts the result
+	 * @param keys its keys, all in one slot
+	 * @param arguments its arguments
+	 * @return the result, or a {@link io.distributedlock.LockStoreException}
+	 */
+	public <T, R> CompletionStage<R> run(RedisClusterAsyncCommands<byte[], byte[]> commands, ScriptOutputType output,
+			Function<T, R> reader, byte[][] keys, byte[]... arguments) {
+		return resultOf(commands.evalsha(this.digest, output, keys, arguments),
+				() -> commands.eval(this.source, output, keys, arguments), reader);
+	}
+
+	/**
+	 * Run the script by its source, after which Redis knows it.
+	 * @param <T> the type of the result, as Lettuce defines it for the output type
+	 * @param <R> the type that the reader returns
+	 * @param commands the connection to run it on
+	 * @param output the form of its result
+	 * @param reader converts the result
+	 * @param keys its keys, all in one slot
+	 * @param arguments its arguments
+	 * @return the result, or a {@link io.distributedlock.LockStoreException}
+	 */
+	public <T, R> CompletionStage<R> runSource(RedisClusterAsyncCommands<byte[], byte[]> commands,
+			ScriptOutputType output, Function<T, R> reader, byte[][] keys, byte[]... arguments) {
+		CompletableFuture<R> result = new CompletableFuture<>();
+		complete(result, commands.eval(this.source, output, keys, arguments), reader);
+		return result;
+	}
+
+	/**
+	 * Read the result of a script that was sent by its digest. Send its source if Redis
+	 * does not know the script.
+	 * @param <T> the type of the result, as Lettuce defines it for the output type
+	 * @param <R> the type that the reader returns
+	 * @param byDigest the result of the first attempt
+	 * @param bySource sends the script by its source
+	 * @param reader converts the result
+	 * @return the result, or a {@link io.distributedlock.LockStoreException}
+	 */
+	public static <T, R> CompletionStage<R> resultOf(CompletionStage<T> byDigest, Supplier<CompletionStage<T>> bySource,
+			Function<T, R> reader) {
+		// One stage instead of one for each step, as every lock command passes here
+		CompletableFuture<R> result = new CompletableFuture<>();
+		byDigest.whenComplete((value, failure) -> {
+			if (failure != null && RedisErrors.unwrap(failure) instanceof RedisNoScriptException) {
+				complete(result, bySource.get(), reader);
+			}
+			else {
+				complete(result, value, failure, reader);
+			}
+		});
+		return result;
+	}
+
+	private static <T, R> void complete(CompletableFuture<R> result, CompletionStage<T> sent, Function<T, R> reader) {
+		sent.whenComplete((value, failure) -> complete(result, value, failure, reader));
+	}
+
+	private static <T, R> void complete(CompletableFuture<R> result, T value, @Nullable Throwable failure,
+			Function<T, R> reader) {
+		if (failure != null) {
+			result.completeExceptionally(RedisErrors.translate(failure));
+			return;
+		}
+		try {
+			result.complete(reader.apply(value));
+		}
+		catch (RuntimeException ex) {
+			result.completeExceptionally(RedisErrors.translate(ex));
+		}
 	}
 
 }

@@ -6,7 +6,7 @@ import java.util.concurrent.CompletionStage;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 
 /**
- * Connections to every node that may publish grants. They reconnect and subscribe again
+ * Connections to every node that may publish messages. They reconnect and subscribe again
  * by themselves.
  *
  * @since 1.0

@@ -29,7 +29,7 @@ public final class RedisErrors {
 
 	private static final Pattern WORD = Pattern.compile("\\b[A-Z]{3,}\\b");
 
-	private static final Set<String> PASSING = Set.of("LOADING", "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN",
+	private static final Set<String> TEMPORARY = Set.of("LOADING", "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN",
 			"MOVED", "ASK", "BUSY", "OOM", "NOREPLICAS", "MISCONF");
 
 	/**
@@ -78,15 +78,16 @@ public final class RedisErrors {
 
 	/**
 	 * Translate the failure of a lock command.
-	 * @param failure the failure
+	 * @param failure the failure, with or without the wrapper of a stage
 	 * @return the exception to be thrown
 	 */
 	public static LockStoreException translate(Throwable failure) {
-		if (failure instanceof LockStoreException translated) {
+		Throwable cause = unwrap(failure);
+		if (cause instanceof LockStoreException translated) {
 			return translated;
 		}
-		return isRefusal(failure) ? refused("a lock command", failure)
-				: new LockStoreUnavailableException("Redis gave no usable answer: " + describe(failure), failure);
+		return isRefusal(cause) ? refused("a lock command", cause)
+				: new LockStoreUnavailableException("Redis gave no usable answer: " + describe(cause), cause);
 	}
 
 	/**
@@ -155,7 +156,7 @@ public final class RedisErrors {
 	private static boolean isRefusal(Throwable failure) {
 		String message = failure.getMessage();
 		return failure instanceof RedisCommandExecutionException && !(failure instanceof RedisLoadingException)
-				&& !PASSING.contains(code(message)) && !(message != null && message.startsWith(TOO_MANY_CLIENTS));
+				&& !TEMPORARY.contains(code(message)) && !(message != null && message.startsWith(TOO_MANY_CLIENTS));
 	}
 
 	/**
@@ -230,7 +231,7 @@ public final class RedisErrors {
 		}
 		Matcher words = WORD.matcher(message);
 		while (words.find()) {
-			if (PASSING.contains(words.group()) || REMEDIES.containsKey(words.group())) {
+			if (TEMPORARY.contains(words.group()) || REMEDIES.containsKey(words.group())) {
 				return words.group();
 			}
 		}

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 abstract class Ballot<V> {
 
-	private final RedlockTimer timer;
+	private final Quorum quorum;
 
 	private final List<NodeConnection> asked;
 
@@ -26,7 +26,7 @@ abstract class Ballot<V> {
 	private final @Nullable Object[] answers;
 
 	/**
-	 * The end of the time for each node.
+	 * The deadline of each node.
 	 */
 	private final long[] deadlines;
 
@@ -40,8 +40,8 @@ abstract class Ballot<V> {
 
 	private volatile long deadline;
 
-	Ballot(RedlockTimer timer, List<NodeConnection> asked) {
-		this.timer = timer;
+	Ballot(Quorum quorum, List<NodeConnection> asked) {
+		this.quorum = quorum;
 		this.asked = asked;
 		this.answers = new @Nullable Object[asked.size()];
 		this.deadlines = new long[asked.size()];
@@ -49,10 +49,10 @@ abstract class Ballot<V> {
 	}
 
 	/**
-	 * Ask the nodes, with the same time-out for each.
+	 * Run a script on the nodes, with the same time-out for each.
 	 */
-	final void ask(long timeout, Function<NodeConnection, CompletionStage<V>> question) {
-		ask((voter) -> timeout, question);
+	final void ask(long timeout, ScriptCall<?, V> call) {
+		ask((voter) -> timeout, (voter) -> voter.run(call));
 	}
 
 	/**
@@ -66,7 +66,7 @@ abstract class Ballot<V> {
 		for (int i = 0; i < this.asked.size(); i++) {
 			int number = i;
 			question.apply(this.asked.get(i))
-				.whenComplete((answer, failure) -> answered(number,
+				.whenComplete((answer, failure) -> answerReceived(number,
 						(failure != null) ? RedisErrors.unwrap(failure) : answer));
 		}
 		// The nodes are at work meanwhile
@@ -77,7 +77,7 @@ abstract class Ballot<V> {
 				this.deadline = this.deadlines[i];
 			}
 		}
-		this.timer.watch(this);
+		this.quorum.timer().watch(this);
 		boolean ends;
 		synchronized (this) {
 			this.allAsked = true;
@@ -88,8 +88,8 @@ abstract class Ballot<V> {
 		}
 	}
 
-	private void answered(int number, Object answer) {
-		answered(this.asked.get(number), (answer instanceof Throwable failure) ? failure : null);
+	private void answerReceived(int number, Object answer) {
+		nodeAnswered(this.asked.get(number), (answer instanceof Throwable failure) ? failure : null);
 		boolean late;
 		boolean ends = false;
 		synchronized (this) {
@@ -104,7 +104,7 @@ abstract class Ballot<V> {
 			endedInTime();
 		}
 		else if (late) {
-			late(this.asked.get(number), vote(answer));
+			answeredLate(this.asked.get(number), vote(answer));
 		}
 	}
 
@@ -118,7 +118,7 @@ abstract class Ballot<V> {
 	}
 
 	private void endedInTime() {
-		this.timer.forget(this);
+		this.quorum.timer().forget(this);
 		ended();
 	}
 
@@ -133,7 +133,7 @@ abstract class Ballot<V> {
 			if (goesOn) {
 				// Other nodes have more time
 				this.deadline = latest;
-				this.timer.watch(this);
+				this.quorum.timer().watch(this);
 			}
 			this.timeUp = !this.over && !goesOn;
 			ends = endIfPossible();
@@ -185,7 +185,7 @@ abstract class Ballot<V> {
 	 * Handle any answer of a node, in time or not.
 	 * @param failure the failure of the question, or null
 	 */
-	void answered(NodeConnection voter, @Nullable Throwable failure) {
+	void nodeAnswered(NodeConnection voter, @Nullable Throwable failure) {
 		// Most ballots need only the result
 	}
 
@@ -193,7 +193,7 @@ abstract class Ballot<V> {
 	 * Handle an answer that came too late.
 	 * @param vote the answer, or null if it was a failure
 	 */
-	void late(NodeConnection voter, @Nullable V vote) {
+	void answeredLate(NodeConnection voter, @Nullable V vote) {
 		// Most questions need nothing more
 	}
 
@@ -202,6 +202,14 @@ abstract class Ballot<V> {
 	 */
 	final boolean isTimeUp() {
 		return this.timeUp;
+	}
+
+	final Quorum quorum() {
+		return this.quorum;
+	}
+
+	final int majority() {
+		return this.quorum.majority();
 	}
 
 	final int size() {

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * nodes, so the clocks of instances and of a minority of the nodes may be wrong.
  * <p>
  * Between two readings of these clocks, the monotonic clock of this JVM measures the
- * time. It stops while a machine is suspended. The clock of the day then shows a leap,
- * and the nodes must be asked for their time before the next token is proposed.
+ * time. It stops while a machine is suspended. The wall clock then shows a leap, and the
+ * nodes must be asked for their time before the next token is proposed.
  */
 final class FencingTokens {
 
@@ -79,8 +79,7 @@ final class FencingTokens {
 
 	/**
 	 * Return a ticket for an owner that may wait, in microseconds. Unless it is wrong,
-	 * the clock of the day is the best measure of the order of arrival in several
-	 * instances.
+	 * the wall clock is the best measure of the order of arrival in several instances.
 	 */
 	long ticket() {
 		long wall = this.wallClock.micros();
@@ -103,13 +102,27 @@ final class FencingTokens {
 			return firstOfBlock(seen + LockStore.TOKENS_PER_GRANT);
 		}
 		long last = this.latest.accumulateAndGet(place(key), now, FencingTokens::next);
-		return Scripts.first(last);
+		return first(last);
 	}
 
 	private static long next(long latest, long now) {
 		// Tokens that are far ahead come from clocks that were wrong
 		long above = (latest - now < LEAP) ? latest + LockStore.TOKENS_PER_GRANT : now;
-		return Scripts.last(firstOfBlock(Math.max(now, above)));
+		return last(firstOfBlock(Math.max(now, above)));
+	}
+
+	/**
+	 * Return the last of the fencing tokens that come with a grant.
+	 */
+	static long last(long token) {
+		return token + LockStore.TOKENS_PER_GRANT - 1;
+	}
+
+	/**
+	 * Return the first of the fencing tokens that come with a grant.
+	 */
+	static long first(long lastToken) {
+		return lastToken - LockStore.TOKENS_PER_GRANT + 1;
 	}
 
 	private static long firstOfBlock(long token) {
@@ -127,7 +140,7 @@ final class FencingTokens {
 	 * @param ahead by how much the median clock of the nodes is ahead of the monotonic
 	 * one
 	 * @param monotonic the time of the reading by the monotonic clock
-	 * @param wall the time of the reading by the clock of the day
+	 * @param wall the time of the reading by the wall clock
 	 */
 	private record Reading(long ahead, long monotonic, long wall) {
 

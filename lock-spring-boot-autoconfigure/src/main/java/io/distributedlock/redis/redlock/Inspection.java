@@ -4,6 +4,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 import io.distributedlock.store.LockState;
 import org.jspecify.annotations.Nullable;
@@ -13,8 +16,6 @@ import org.jspecify.annotations.Nullable;
  * a majority.
  */
 final class Inspection extends Ballot<LockState> {
-
-	private final Quorum quorum;
 
 	private final String key;
 
@@ -28,13 +29,17 @@ final class Inspection extends Ballot<LockState> {
 	 * even if some of them decide
 	 */
 	Inspection(Quorum quorum, String key, boolean thorough) {
-		super(quorum.timer(), quorum.voters());
-		this.quorum = quorum;
+		super(quorum, quorum.voters());
 		this.key = key;
 		this.thorough = thorough;
 	}
 
-	CompletableFuture<LockState> result() {
+	/**
+	 * Ask the nodes.
+	 * @param lock the Redis key of the lock
+	 */
+	CompletionStage<LockState> start(byte[] lock) {
+		ask(Quorum.PATIENCE.toNanos(), quorum().scripts().inspect(this.key, lock));
 		return this.result;
 	}
 
@@ -43,14 +48,8 @@ final class Inspection extends Ballot<LockState> {
 		if (this.thorough) {
 			return false;
 		}
-		int free = 0;
-		for (int i = 0; i < size(); i++) {
-			LockState state = vote(i);
-			if (state != null && state.holder() == null) {
-				free++;
-			}
-		}
-		return free >= this.quorum.majority() || held() != null;
+		long free = states().filter((state) -> state.holder() == null).count();
+		return free >= majority() || held() != null;
 	}
 
 	/**
@@ -62,9 +61,9 @@ final class Inspection extends Ballot<LockState> {
 			String holder = (state != null) ? state.holder() : null;
 			if (state != null && holder != null) {
 				List<Duration> remaining = remaining(holder);
-				if (remaining.size() >= this.quorum.majority()) {
+				if (remaining.size() >= majority()) {
 					// The time for which a majority keeps the lock
-					Duration end = remaining.get(remaining.size() - this.quorum.majority());
+					Duration end = remaining.get(remaining.size() - majority());
 					LockState queue = longestQueue();
 					return new LockState(this.key, holder, state.heldFor(), end, latestToken(), queue.waiters(),
 							queue.waiting());
@@ -74,28 +73,20 @@ final class Inspection extends Ballot<LockState> {
 		return null;
 	}
 
+	private Stream<LockState> states() {
+		return IntStream.range(0, size()).boxed().flatMap((i) -> Stream.ofNullable(vote(i)));
+	}
+
 	private List<Duration> remaining(String holder) {
-		List<Duration> remaining = new ArrayList<>(size());
-		for (int i = 0; i < size(); i++) {
-			LockState state = vote(i);
-			if (state != null && holder.equals(state.holder())) {
-				remaining.add(state.remaining());
-			}
-		}
-		remaining.sort(null);
-		return remaining;
+		return states().filter((state) -> holder.equals(state.holder())).map(LockState::remaining).sorted().toList();
 	}
 
 	/**
 	 * Return the answer of the node with the most waiters.
 	 */
 	private LockState longestQueue() {
-		LockState longest = new LockState(this.key, null, Duration.ZERO, 0);
-		for (int i = 0; i < size(); i++) {
-			LockState state = vote(i);
-			longest = (state != null && state.waiting() > longest.waiting()) ? state : longest;
-		}
-		return longest;
+		return states().reduce(new LockState(this.key, null, Duration.ZERO, 0),
+				(longest, state) -> (state.waiting() > longest.waiting()) ? state : longest);
 	}
 
 	/**
@@ -113,12 +104,7 @@ final class Inspection extends Ballot<LockState> {
 	}
 
 	private long latestToken() {
-		long latest = 0;
-		for (int i = 0; i < size(); i++) {
-			LockState state = vote(i);
-			latest = (state != null) ? Math.max(latest, state.fencingToken()) : latest;
-		}
-		return latest;
+		return states().mapToLong(LockState::fencingToken).reduce(0, Math::max);
 	}
 
 	@Override
@@ -127,13 +113,13 @@ final class Inspection extends Ballot<LockState> {
 		if (held != null) {
 			this.result.complete(held);
 		}
-		else if (answers() >= this.quorum.majority()) {
+		else if (answers() >= majority()) {
 			LockState queue = longestQueue();
 			this.result.complete(new LockState(this.key, null, null, Duration.ZERO, latestToken(), queue.waiters(),
 					queue.waiting()));
 		}
 		else {
-			this.result.completeExceptionally(this.quorum.notReached(this));
+			this.result.completeExceptionally(quorum().notReached(this));
 		}
 	}
 

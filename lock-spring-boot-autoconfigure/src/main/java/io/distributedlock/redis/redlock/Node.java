@@ -1,21 +1,26 @@
 package io.distributedlock.redis.redlock;
 
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.EvictionPolicy;
 import io.distributedlock.redis.internal.LockKeys;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.redis.internal.Replies;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisCommandExecutionException;
@@ -30,7 +35,8 @@ import org.springframework.core.NestedExceptionUtils;
 
 /**
  * One of the nodes. This class connects to it, checks the server behind each new
- * connection, decides whether it may vote, and notices when it does not answer.
+ * connection, decides whether it may vote, and notices when it does not answer. It also
+ * compares the clocks, and removes what was left on the node while it was away.
  */
 final class Node {
 
@@ -46,21 +52,23 @@ final class Node {
 
 	private static final long MAX_RECONNECT_DELAY = Duration.ofSeconds(1).toNanos();
 
+	private static final int MAX_LEFTOVERS = 10_000;
+
 	private final RedlockServer server;
 
 	private final RedlockSettings settings;
 
 	private final RedisClient client;
 
-	private final RedlockTimer timer;
-
 	private final Quarantine quarantine;
 
-	private final NodeClock clock;
+	private final WallClock wallClock;
 
-	private final Admission admission;
+	private final Quorum quorum;
 
-	private final Leftovers leftovers = new Leftovers();
+	private final Queue<Removal> leftovers = new ConcurrentLinkedQueue<>();
+
+	private final AtomicInteger leftoverCount = new AtomicInteger();
 
 	private final CompletableFuture<Void> firstAttempt = new CompletableFuture<>();
 
@@ -79,6 +87,10 @@ final class Node {
 
 	private volatile @Nullable Duration roundTrip;
 
+	private volatile @Nullable Duration clockSkew;
+
+	private volatile boolean warnedOfSkew;
+
 	private volatile @Nullable Long heartbeatAskedAt;
 
 	private final AtomicBoolean warnedOfEvictions = new AtomicBoolean();
@@ -87,15 +99,13 @@ final class Node {
 
 	private volatile boolean closed;
 
-	Node(RedlockServer server, RedlockSettings settings, RedisClient client, RedlockTimer timer, WallClock wallClock,
-			Admission admission) {
+	Node(RedlockServer server, RedlockSettings settings, RedisClient client, WallClock wallClock, Quorum quorum) {
 		this.server = server;
 		this.settings = settings;
 		this.client = client;
-		this.timer = timer;
 		this.quarantine = Quarantine.of(settings);
-		this.clock = new NodeClock(server.address(), wallClock, settings.maxClockSkew());
-		this.admission = admission;
+		this.wallClock = wallClock;
+		this.quorum = quorum;
 	}
 
 	String address() {
@@ -134,18 +144,6 @@ final class Node {
 	}
 
 	/**
-	 * Remove something when the node is back. If the node has been away for long enough,
-	 * everything on it has expired.
-	 */
-	void leave(Leftover leftover) {
-		Long lost = this.lostAt;
-		boolean connected = this.connection != null;
-		if (connected || (lost != null && System.nanoTime() - lost < this.settings.maxTtl().toNanos())) {
-			this.leftovers.add(leftover);
-		}
-	}
-
-	/**
 	 * Return how long to wait for the vote of the node on a lock.
 	 */
 	Duration timeout(Duration ttl) {
@@ -178,10 +176,10 @@ final class Node {
 			.connectAsync(ByteArrayCodec.INSTANCE, this.settings.uri(this.server));
 		attempt.whenComplete((connected, failure) -> {
 			if (failure != null) {
-				failed(failure);
+				connectFailed(failure);
 			}
 			else {
-				inspect(connected);
+				checkServer(connected);
 			}
 		});
 	}
@@ -189,9 +187,9 @@ final class Node {
 	/**
 	 * Check the server behind a new connection before it may vote.
 	 */
-	private void inspect(StatefulRedisConnection<byte[], byte[]> connected) {
+	private void checkServer(StatefulRedisConnection<byte[], byte[]> connected) {
 		// All questions are asked at once: the node may be far away
-		CompletionStage<Void> loaded = Scripts.load(connected.async());
+		CompletionStage<Void> loaded = NodeScripts.load(connected.async());
 		CompletionStage<Void> independent = refuseCluster(connected);
 		warnOfEvictions(connected);
 		CompletionStage<String> described = connected.async().info("server");
@@ -199,10 +197,10 @@ final class Node {
 			.thenCompose((ignored) -> described)
 			.toCompletableFuture()
 			.orTimeout(this.settings.connectTimeout(this.server).toNanos(), TimeUnit.NANOSECONDS);
-		answer.thenAccept((info) -> admit(connected, properties(info))).whenComplete((ignored, failure) -> {
+		answer.thenAccept((info) -> admit(connected, Replies.info(info))).whenComplete((ignored, failure) -> {
 			if (failure != null) {
 				Connections.close(connected);
-				failed(failure);
+				connectFailed(failure);
 			}
 		});
 	}
@@ -240,13 +238,6 @@ final class Node {
 		});
 	}
 
-	private static Map<String, String> properties(String info) {
-		return info.lines()
-			.filter((line) -> line.indexOf(':') > 0)
-			.collect(Collectors.toMap((line) -> line.substring(0, line.indexOf(':')),
-					(line) -> line.substring(line.indexOf(':') + 1).trim(), (first, second) -> second));
-	}
-
 	private void admit(StatefulRedisConnection<byte[], byte[]> connected, Map<String, String> info) {
 		String runId = info.getOrDefault("run_id", "");
 		if (runId.isEmpty()) {
@@ -255,7 +246,7 @@ final class Node {
 					"Let each of 'distributed-lock.redlock.nodes' be a Redis server, and no proxy.");
 		}
 		Duration uptime = Duration.ofSeconds(Long.parseLong(info.getOrDefault("uptime_in_seconds", "0")));
-		this.admission.admit(this, runId);
+		this.quorum.admit(this, runId);
 		long now = System.nanoTime();
 		Run run = run(runId, uptime, now);
 		NodeConnection admitted = new NodeConnection(this, connected, run.votesFrom());
@@ -263,7 +254,7 @@ final class Node {
 
 			@Override
 			public void onRedisDisconnected(RedisChannelHandler<?, ?> handler) {
-				lost(admitted);
+				connectionLost(admitted);
 			}
 
 		});
@@ -272,10 +263,10 @@ final class Node {
 		this.problem = null;
 		this.refusal = null;
 		this.heartbeatAskedAt = null;
-		this.leftovers.clear(admitted);
+		removeLeftovers(admitted);
 		this.connection = admitted;
 		if (!connected.isOpen()) {
-			lost(admitted);
+			connectionLost(admitted);
 			return;
 		}
 		logger.debug("Connected to Redlock node %s".formatted(address()));
@@ -300,7 +291,7 @@ final class Node {
 		return new Run(runId, now + this.quarantine.remaining(uptime, away).toNanos());
 	}
 
-	private void lost(NodeConnection broken) {
+	private void connectionLost(NodeConnection broken) {
 		synchronized (this) {
 			if (!broken.equals(this.connection)) {
 				return;
@@ -310,14 +301,14 @@ final class Node {
 		}
 		if (!this.closed) {
 			broken.close();
-			this.admission.withdraw(this);
+			this.quorum.nodeLost(this);
 			logger.debug("Lost the connection to Redlock node %s".formatted(address()));
 			this.problem = null;
-			this.timer.schedule(this::connect, MIN_RECONNECT_DELAY);
+			this.quorum.timer().schedule(this::connect, MIN_RECONNECT_DELAY);
 		}
 	}
 
-	private void failed(Throwable failure) {
+	private void connectFailed(Throwable failure) {
 		Throwable cause = NestedExceptionUtils.getMostSpecificCause(failure);
 		this.problem = cause;
 		if (this.closed) {
@@ -325,7 +316,7 @@ final class Node {
 		}
 		logger.debug("Could not connect to Redlock node %s, trying again".formatted(address()), cause);
 		long delay = Math.min(MIN_RECONNECT_DELAY << Math.min(this.failedAttempts++, 16), MAX_RECONNECT_DELAY);
-		this.timer.schedule(this::connect, delay / 2 + ThreadLocalRandom.current().nextLong(delay / 2));
+		this.quorum.timer().schedule(this::connect, delay / 2 + ThreadLocalRandom.current().nextLong(delay / 2));
 		this.firstAttempt.completeExceptionally(RedisErrors.notConnected(cause));
 	}
 
@@ -336,11 +327,11 @@ final class Node {
 	void heartbeat() {
 		NodeConnection current = this.connection;
 		if (current != null && this.heartbeatAskedAt == null) {
-			ask(current, System.nanoTime());
+			sendHeartbeat(current, System.nanoTime());
 		}
 	}
 
-	private void ask(NodeConnection current, long askedAt) {
+	private void sendHeartbeat(NodeConnection current, long askedAt) {
 		this.heartbeatAskedAt = askedAt;
 		readClock(current).whenComplete((ignored, failure) -> {
 			// An error is an answer, too
@@ -348,44 +339,106 @@ final class Node {
 			if (answered && current.equals(this.connection)) {
 				this.roundTrip = Duration.ofNanos(System.nanoTime() - askedAt);
 				this.heartbeatAskedAt = null;
-				if (this.leftovers.size() > 0) {
-					this.leftovers.clear(current);
-				}
+				removeLeftovers(current);
 			}
 			this.firstAttempt.complete(null);
 		});
 	}
 
 	/**
-	 * Ask the node for its time.
-	 * @return a stage that ends when that is known
+	 * Ask the node for its time. It is assumed to read its clock halfway between question
+	 * and answer.
+	 * @return a stage that ends when the time is known
 	 */
 	CompletionStage<Void> readClock(NodeConnection current) {
-		NodeClock.Comparison comparison = this.clock.compare();
-		return current.time().thenAccept((time) -> this.admission.timeIs(this, comparison.end(time)));
+		long wallMicros = this.wallClock.micros();
+		long askedAt = System.nanoTime();
+		return current.time().thenAccept((time) -> {
+			long half = (System.nanoTime() - askedAt) / 2;
+			long seconds = Long.parseLong(Replies.text(time.get(0)));
+			long nodeMicros = 1_000_000 * seconds + Long.parseLong(Replies.text(time.get(1)));
+			checkSkew(Duration.of(nodeMicros - wallMicros - half / 1000, ChronoUnit.MICROS));
+			this.quorum.timeReceived(this, nodeMicros - (askedAt + half) / 1000);
+		});
+	}
+
+	/**
+	 * Warn if the clocks differ too much. If such a clock is set while leases run, they
+	 * end too early or too late.
+	 */
+	private void checkSkew(Duration skew) {
+		this.clockSkew = skew;
+		boolean exceeded = skew.abs().compareTo(this.settings.maxClockSkew()) > 0;
+		if (exceeded && !this.warnedOfSkew) {
+			logger.warn("The clock of Redlock node %s is %d ms %s that of this machine. Synchronize the clocks."
+				.formatted(address(), skew.abs().toMillis(), skew.isNegative() ? "behind" : "ahead of"));
+		}
+		this.warnedOfSkew = exceeded;
+	}
+
+	/**
+	 * Remove something when the node is back. If the node has been away for long enough,
+	 * everything on it has expired.
+	 */
+	void removeLater(Leftover leftover) {
+		Long lost = this.lostAt;
+		boolean connected = this.connection != null;
+		if (connected || (lost != null && System.nanoTime() - lost < this.settings.maxTtl().toNanos())) {
+			// Twice, as a command from the broken connection may arrive after the
+			// first removal
+			plan(new Removal(leftover, 2));
+		}
+	}
+
+	private void plan(Removal removal) {
+		if (this.leftoverCount.incrementAndGet() > MAX_LEFTOVERS) {
+			this.leftoverCount.decrementAndGet();
+			return;
+		}
+		this.leftovers.add(removal);
+	}
+
+	private void removeLeftovers(NodeConnection current) {
+		long now = System.nanoTime();
+		// Drain first, as repetitions are for the next heartbeat
+		List<Removal> due = new ArrayList<>();
+		for (Removal removal = this.leftovers.poll(); removal != null; removal = this.leftovers.poll()) {
+			this.leftoverCount.decrementAndGet();
+			if (!removal.leftover().isExpired(now)) {
+				due.add(removal);
+			}
+		}
+		due.forEach((removal) -> current.run(removal.leftover().laterRemoval()).whenComplete((ignored, failure) -> {
+			if (failure != null) {
+				plan(removal);
+			}
+			else if (removal.times() > 1) {
+				plan(new Removal(removal.leftover(), removal.times() - 1));
+			}
+		}));
 	}
 
 	/**
 	 * Return what is known of the node.
 	 */
-	NodeStatus snapshot() {
+	NodeStatus status() {
 		NodeConnection current = this.connection;
 		long now = System.nanoTime();
 		if (current == null) {
 			Throwable failure = this.problem;
-			return snapshot(NodeStatus.State.DOWN, 0,
+			return status(NodeStatus.State.DOWN, 0,
 					(failure != null) ? String.valueOf(failure.getMessage()) : "not connected");
 		}
 		long quarantine = current.quarantine(now);
 		if (quarantine > 0) {
-			return snapshot(NodeStatus.State.QUARANTINED, quarantine,
+			return status(NodeStatus.State.QUARANTINED, quarantine,
 					"restarted, votes in %d s".formatted(Duration.ofNanos(quarantine).toSeconds() + 1));
 		}
 		String refused = this.refusal;
 		if (refused != null) {
-			return snapshot(NodeStatus.State.DOWN, 0, "refuses to vote: " + refused);
+			return status(NodeStatus.State.DOWN, 0, "refuses to vote: " + refused);
 		}
-		return isSlow(now) ? snapshot(NodeStatus.State.SLOW, 0, "slow") : snapshot(NodeStatus.State.UP, 0, null);
+		return isSlow(now) ? status(NodeStatus.State.SLOW, 0, "slow") : status(NodeStatus.State.UP, 0, null);
 	}
 
 	private boolean isSlow(long now) {
@@ -395,8 +448,8 @@ final class Node {
 		return (latest != null && latest.compareTo(tooLong) > 0) || (asked != null && now - asked > tooLong.toNanos());
 	}
 
-	private NodeStatus snapshot(NodeStatus.State state, long quarantine, @Nullable String why) {
-		return new NodeStatus(address(), state, this.roundTrip, this.clock.skew(), Duration.ofNanos(quarantine), why);
+	private NodeStatus status(NodeStatus.State state, long quarantine, @Nullable String why) {
+		return new NodeStatus(address(), state, this.roundTrip, this.clockSkew, Duration.ofNanos(quarantine), why);
 	}
 
 	/**
@@ -424,27 +477,7 @@ final class Node {
 
 	}
 
-	/**
-	 * Decides whether a node may take part.
-	 */
-	interface Admission {
-
-		/**
-		 * Admit a node, or throw an exception.
-		 * @param runId the unique id of the run of its server
-		 */
-		void admit(Node node, String runId);
-
-		/**
-		 * Note the time of a node.
-		 * @param ahead by how many microseconds its clock is ahead of our monotonic one
-		 */
-		void timeIs(Node node, long ahead);
-
-		/**
-		 * Handle the loss of the connection to a node.
-		 */
-		void withdraw(Node node);
+	private record Removal(Leftover leftover, int times) {
 
 	}
 

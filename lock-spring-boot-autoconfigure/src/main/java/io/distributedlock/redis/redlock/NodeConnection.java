@@ -80,10 +80,10 @@ final class NodeConnection {
 	 * Remove something now, and once more when the node is back if there is no answer.
 	 * @return 1 if the owner held the lock, otherwise 0
 	 */
-	CompletionStage<Long> take(Leftover leftover) {
+	CompletionStage<Long> remove(Leftover leftover) {
 		return run(leftover.removal(), leftover.sender()).whenComplete((ignored, failure) -> {
 			if (failure != null) {
-				this.node.leave(leftover);
+				this.node.removeLater(leftover);
 			}
 		});
 	}

@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * The nodes, from the start of the store to its stop: connects to them, decides which of
  * them may vote, and subscribes to their messages.
  */
-final class Quorum implements Node.Admission {
+final class Quorum {
 
 	/**
 	 * How long to wait for answers that are not urgent.
@@ -63,7 +63,7 @@ final class Quorum implements Node.Admission {
 
 	private final StoreListener listener;
 
-	private final Scripts scripts;
+	private final NodeScripts scripts;
 
 	private final RedlockTimer timer = new RedlockTimer();
 
@@ -90,7 +90,7 @@ final class Quorum implements Node.Admission {
 		this.wallClock = wallClock;
 		this.fencingTokens = new FencingTokens(wallClock, servers.size());
 		this.listener = listener;
-		this.scripts = new Scripts(settings);
+		this.scripts = new NodeScripts(settings);
 		this.owners = new QuorumOwners(this, instance);
 		servers.forEach((server) -> add(server, this.scripts.channel(instance)));
 	}
@@ -99,7 +99,7 @@ final class Quorum implements Node.Admission {
 		int number = this.nodes.size();
 		// A broken connection is not repaired: the server behind the next one may
 		// have lost its votes
-		Node node = new Node(server, this.settings, client(server, false), this.timer, this.wallClock, this);
+		Node node = new Node(server, this.settings, client(server, false), this.wallClock, this);
 		this.nodes.add(node);
 		this.subscriptions.add(
 				new GrantSubscription("Redlock node " + server, () -> subscriber(server), channel, new StoreListener() {
@@ -185,8 +185,11 @@ final class Quorum implements Node.Admission {
 		this.timer.schedule(this::heartbeat, HEARTBEAT);
 	}
 
-	@Override
-	public void admit(Node node, String runId) {
+	/**
+	 * Admit a node, unless another node is the same server.
+	 * @param runId the unique id of the run of its server
+	 */
+	void admit(Node node, String runId) {
 		Node other = this.byRunId.putIfAbsent(runId, node);
 		if (other != null && !other.equals(node)) {
 			throw new InvalidLockStoreException(
@@ -196,8 +199,11 @@ final class Quorum implements Node.Admission {
 		}
 	}
 
-	@Override
-	public void timeIs(Node node, long ahead) {
+	/**
+	 * Note the time of a node.
+	 * @param ahead by how many microseconds its clock is ahead of our monotonic one
+	 */
+	void timeReceived(Node node, long ahead) {
 		this.fencingTokens.read(this.nodes.indexOf(node), ahead);
 		// A majority is enough to begin with; the others have a moment to join
 		if (!this.started.isDone() && this.fencingTokens.now() != null) {
@@ -205,8 +211,7 @@ final class Quorum implements Node.Admission {
 		}
 	}
 
-	@Override
-	public void withdraw(Node node) {
+	void nodeLost(Node node) {
 		this.byRunId.values().removeIf(node::equals);
 		// The subscription may not know yet that the node has gone
 		this.subscriptions.get(this.nodes.indexOf(node)).openAgain();
@@ -251,7 +256,7 @@ final class Quorum implements Node.Admission {
 		return this.listener;
 	}
 
-	Scripts scripts() {
+	NodeScripts scripts() {
 		return this.scripts;
 	}
 
@@ -353,7 +358,7 @@ final class Quorum implements Node.Admission {
 	}
 
 	private static String reason(Node node, @Nullable String asked) {
-		String reason = (asked != null) ? asked : node.snapshot().problem();
+		String reason = (asked != null) ? asked : node.status().problem();
 		return (reason == null || reason.isEmpty()) ? "" : "%s: %s".formatted(node, reason);
 	}
 

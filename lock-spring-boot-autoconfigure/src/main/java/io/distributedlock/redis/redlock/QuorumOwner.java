@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * <li>The caller {@linkplain #ask asks}. The owner proposes fencing tokens and asks all
  * nodes for their votes, in a {@linkplain VotingRound round}.
  * <li>The round ends as soon as the votes decide. With a majority of them the lock is
- * {@linkplain #granted granted}. Without it, the round gives all votes back.
+ * {@linkplain #granted granted}. Without it, the round withdraws all votes.
  * <li>After a {@linkplain #refused refusal} the owner starts another round if that may
  * succeed soon, or answers that the lock is busy.
  * <li>The nodes note an owner that waits, and each tells it {@linkplain #hinted when it
@@ -186,9 +186,9 @@ final class QuorumOwner implements ScriptCall.Sender {
 			token = this.quorum.fencingTokens().propose(this.request.key(), now, this.latestToken);
 			// Never propose the same tokens twice: their withdrawal may still be under
 			// way
-			this.latestToken = Scripts.last(token);
+			this.latestToken = FencingTokens.last(token);
 		}
-		new VotingRound(token, Scripts.last(token) - now, false).start();
+		new VotingRound(token, FencingTokens.last(token) - now, false).start();
 	}
 
 	private void granted(long token) {
@@ -250,7 +250,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 	/**
 	 * Return when to try again. The owner with the most votes does it as soon as the
-	 * others have given theirs back, which takes as long as a round. The others do it
+	 * others have withdrawn theirs, which takes as long as a round. The others do it
 	 * later, after a random time that grows with each try.
 	 */
 	private long splitDelay(VotingRound round, boolean ahead) {
@@ -438,7 +438,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 	/**
 	 * The failure of a question that was not sent, because the owner had ended. There is
-	 * no vote to give back. A needless release could overtake that of the caller, which
+	 * no vote to withdraw. A needless release could overtake that of the caller, which
 	 * would then seem to have lost the lock.
 	 */
 	private static final class NotAskedException extends LockStoreUnavailableException {
@@ -451,7 +451,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 	/**
 	 * One question to all nodes for their votes, with one block of fencing tokens. If it
-	 * fails, every vote is given back, also those that arrive later.
+	 * fails, every vote is withdrawn, including those that arrive later.
 	 */
 	private final class VotingRound extends Ballot<Vote> {
 
@@ -472,7 +472,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 		 * @param repeated whether the owner was granted these tokens before
 		 */
 		VotingRound(long token, long ahead, boolean repeated) {
-			super(QuorumOwner.this.quorum.timer(), QuorumOwner.this.quorum.voters());
+			super(QuorumOwner.this.quorum, QuorumOwner.this.quorum.voters());
 			this.token = token;
 			this.ahead = ahead;
 			this.repeated = repeated;
@@ -489,12 +489,8 @@ final class QuorumOwner implements ScriptCall.Sender {
 					(voter) -> voter.run(question, QuorumOwner.this));
 		}
 
-		private Scripts scripts() {
-			return QuorumOwner.this.quorum.scripts();
-		}
-
-		private int majority() {
-			return QuorumOwner.this.quorum.majority();
+		private NodeScripts scripts() {
+			return quorum().scripts();
 		}
 
 		@Override
@@ -525,7 +521,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 				boolean asked = !(failure(i) instanceof NotAskedException);
 				// Nodes that answer soon may well refuse, too
 				if (asked && !refused && (!missing || isTimeUp())) {
-					giveBack(voter(i));
+					withdraw(voter(i));
 				}
 			}
 			refused(this);
@@ -536,32 +532,32 @@ final class QuorumOwner implements ScriptCall.Sender {
 		 * vain.
 		 */
 		@Override
-		void late(NodeConnection voter, @Nullable Vote vote) {
+		void answeredLate(NodeConnection voter, @Nullable Vote vote) {
 			if (!this.granted && (vote == null || isGiven(vote))) {
-				giveBack(voter);
+				withdraw(voter);
 			}
 			else if (vote == null && isEnded()) {
 				// The question may reach the node after the release, which took another
 				// way
-				voter.node().leave(scripts().release(request()));
+				voter.node().removeLater(scripts().release(request()));
 			}
 		}
 
 		/**
-		 * Give a vote back, unless it belongs to a lease that was granted earlier and may
+		 * Withdraw a vote, unless it belongs to a lease that was granted earlier and may
 		 * still be held. An owner that has ended leaves nothing behind.
 		 */
-		private void giveBack(NodeConnection voter) {
+		private void withdraw(NodeConnection voter) {
 			if (isEnded()) {
-				voter.take(scripts().release(request()));
+				voter.remove(scripts().release(request()));
 			}
 			else if (!this.repeated) {
-				voter.take(scripts().withdraw(QuorumOwner.this, this.token));
+				voter.remove(scripts().withdraw(QuorumOwner.this, this.token));
 			}
 		}
 
 		@Override
-		void answered(NodeConnection voter, @Nullable Throwable failure) {
+		void nodeAnswered(NodeConnection voter, @Nullable Throwable failure) {
 			voter.node().voted(failure);
 		}
 
@@ -575,7 +571,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 		/**
 		 * Return whether an answer is a vote for these very tokens. A vote for earlier
-		 * ones may be taken back at any time.
+		 * ones may be withdrawn at any time.
 		 */
 		private boolean isGiven(@Nullable Vote vote) {
 			return vote instanceof Given given && given.token() == this.token;
@@ -697,8 +693,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 					refusals++;
 				}
 			}
-			return (refusal != null && QuorumOwner.this.quorum.isImpossibleWithout(refusals)) ? refusal
-					: QuorumOwner.this.quorum.notReached(this);
+			return (refusal != null && quorum().isImpossibleWithout(refusals)) ? refusal : quorum().notReached(this);
 		}
 
 	}

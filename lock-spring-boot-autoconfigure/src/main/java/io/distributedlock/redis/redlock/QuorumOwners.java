@@ -16,13 +16,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * All owners of this instance. As long as some of them wait, the instance tells the nodes
- * again and again that it is alive, and the nodes check those locks: a lock may have been
+ * regularly that it is alive, and the nodes check those locks: a lock may have been
  * deleted or have run out, or the owner whose turn it was may be dead.
  */
 final class QuorumOwners {
 
 	/**
-	 * How often to tell the nodes. They take an instance for dead after three times as
+	 * How often to tell the nodes. They consider an instance dead after three times as
 	 * long.
 	 */
 	private static final long INTERVAL = Duration.ofMillis(150).toNanos();

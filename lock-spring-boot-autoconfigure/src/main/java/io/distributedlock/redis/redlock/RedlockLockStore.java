@@ -3,16 +3,21 @@ package io.distributedlock.redis.redlock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.internal.EvictionPolicy;
 import io.distributedlock.redis.internal.GrantSubscription;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockPage;
@@ -30,12 +35,12 @@ import org.springframework.util.Assert;
 /**
  * Keeps locks on a quorum of independent Redis nodes, as the <a href=
  * "https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/">Redlock
- * description in the Redis documentation</a> has it: an owner that has the votes of a
+ * description in the Redis documentation</a> specifies: an owner that has the votes of a
  * majority holds the lock, so it survives the loss of a minority.
  * <p>
  * On each node a lock is a plain string with an expiry,
  * {@code SET <key> <owner> NX PX <ttl>}: programs in other languages that follow the
- * description on the same nodes and key exclude us and are excluded.
+ * description on the same nodes and key exclude this library, and the other way round.
  *
  * @since 1.0
  */
@@ -105,7 +110,7 @@ public final class RedlockLockStore implements LockStore {
 	/**
 	 * {@inheritDoc}
 	 * <p>
-	 * {@link QuorumOwner} tells how it acquires the lock.
+	 * {@link QuorumOwner} describes the steps.
 	 */
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
@@ -128,13 +133,9 @@ public final class RedlockLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
-		List<CompletableFuture<AcquireReply>> answers = requests.stream()
+		return Replies.all(requests.stream()
 			.map((request) -> acquire(request, true)
-				.exceptionally((failure) -> new AcquireReply.Failed(RedisErrors.translate(RedisErrors.unwrap(failure))))
-				.toCompletableFuture())
-			.toList();
-		return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
-			.thenApply((ignored) -> answers.stream().map(CompletableFuture::join).toList());
+				.exceptionally((failure) -> new AcquireReply.Failed(RedisErrors.translate(failure)))));
 	}
 
 	/**
@@ -172,10 +173,8 @@ public final class RedlockLockStore implements LockStore {
 				owner.usedFor(request.ttl());
 			}
 		}
-		Renewal renewal = new Renewal(quorum, requests);
 		Duration shortest = requests.stream().map(LeaseRequest::ttl).min(Duration::compareTo).orElse(Quorum.PATIENCE);
-		renewal.ask(patience(shortest), quorum.scripts().renew(requests, quorum.owners()::grantedToken));
-		return renewal.result();
+		return new Renewal(quorum, requests).start(patience(shortest));
 	}
 
 	private static long patience(Duration ttl) {
@@ -194,12 +193,10 @@ public final class RedlockLockStore implements LockStore {
 				connected.add(connection);
 			}
 			else {
-				node.leave(leftover);
+				node.removeLater(leftover);
 			}
 		}
-		Release release = new Release(quorum, connected);
-		release.ask(patience(request.ttl()), (node) -> node.take(leftover));
-		return release.result();
+		return new Release(quorum, connected).start(patience(request.ttl()), (node) -> node.remove(leftover));
 	}
 
 	/**
@@ -211,17 +208,14 @@ public final class RedlockLockStore implements LockStore {
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
 		Quorum quorum = running();
 		quorum.owners().end(request);
-		Release release = new Release(quorum, quorum.connected());
-		release.ask(Quorum.PATIENCE.toNanos(), (node) -> node.run(quorum.scripts().keep(request)));
-		return release.result();
+		return new Release(quorum, quorum.connected()).start(Quorum.PATIENCE.toNanos(),
+				(node) -> node.run(quorum.scripts().keep(request)));
 	}
 
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
 		Quorum quorum = running();
-		Inspection inspection = new Inspection(quorum, key, false);
-		inspection.ask(Quorum.PATIENCE.toNanos(), quorum.scripts().inspect(key));
-		return inspection.result();
+		return new Inspection(quorum, key, false).start(quorum.scripts().keys().lock(key));
 	}
 
 	@Override
@@ -265,15 +259,61 @@ public final class RedlockLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<StoreStatus> status() {
-		Quorum quorum = running();
-		List<CompletableFuture<EvictionPolicy>> policies = quorum.nodes()
-			.stream()
-			.map((node) -> node.evictionPolicy().toCompletableFuture())
-			.toList();
-		return CompletableFuture.allOf(policies.toArray(CompletableFuture[]::new))
-			.thenApply((ignored) -> new QuorumStatus(nodes(), quorum.majority(), this.settings.maxClockSkew(),
-					policies.stream().map(CompletableFuture::join).toList())
-				.toStoreStatus());
+		return Replies.all(running().nodes().stream().map(Node::evictionPolicy)).thenApply((policies) -> {
+			List<NodeStatus> nodes = nodes();
+			Map<String, Object> details = new LinkedHashMap<>();
+			details.put("quorumMargin", margin(nodes));
+			details.put("nodes",
+					IntStream.range(0, nodes.size()).mapToObj((i) -> details(nodes.get(i), policies.get(i))).toList());
+			return new StoreStatus(details, warnings(nodes, policies));
+		});
+	}
+
+	private static Map<String, Object> details(NodeStatus node, EvictionPolicy policy) {
+		Map<String, Object> details = new LinkedHashMap<>();
+		details.put("address", node.address());
+		details.put("state", node.state().name().toLowerCase(Locale.ROOT));
+		Duration roundTrip = node.roundTrip();
+		if (roundTrip != null) {
+			details.put("roundTripMillis", roundTrip.toNanos() / 1_000_000.0);
+		}
+		Duration skew = node.clockSkew();
+		if (skew != null) {
+			details.put("clockSkewMillis", skew.toMillis());
+		}
+		details.put("evictionPolicy", policy.policy());
+		if (!node.quarantine().isZero()) {
+			details.put("quarantineSeconds", node.quarantine().toSeconds() + 1);
+		}
+		String problem = node.problem();
+		if (problem != null) {
+			details.put("problem", problem);
+		}
+		return details;
+	}
+
+	private List<String> warnings(List<NodeStatus> nodes, List<EvictionPolicy> policies) {
+		List<String> warnings = new ArrayList<>();
+		int margin = margin(nodes);
+		if (margin == 0) {
+			warnings.add("No more node may fail: locks can only just be acquired.");
+		}
+		else if (margin < 0) {
+			warnings.add("No lock can be acquired before %d more node(s) can vote.".formatted(-margin));
+		}
+		for (int i = 0; i < nodes.size(); i++) {
+			NodeStatus node = nodes.get(i);
+			Duration skew = node.clockSkew();
+			if (!node.state().isVoting()) {
+				warnings.add("Node %s does not vote: %s.".formatted(node.address(), node.problem()));
+			}
+			if (skew != null && skew.abs().compareTo(this.settings.maxClockSkew()) > 0) {
+				warnings.add("The clock of node %s differs by %d ms from that of this machine. Synchronize the clocks."
+					.formatted(node.address(), skew.abs().toMillis()));
+			}
+			warnings.addAll(policies.get(i).warnings("Node " + node.address()));
+		}
+		return warnings;
 	}
 
 	/**
@@ -291,15 +331,19 @@ public final class RedlockLockStore implements LockStore {
 	 */
 	public List<NodeStatus> nodes() {
 		Quorum current = this.running;
-		return (current != null) ? current.nodes().stream().map(Node::snapshot).toList() : List.of();
+		return (current != null) ? current.nodes().stream().map(Node::status).toList() : List.of();
 	}
 
 	/**
 	 * Return how many nodes may fail before no lock can be acquired.
-	 * @return that number; if negative, so many nodes are missing now
+	 * @return that number; if negative, the number of nodes that are missing now
 	 */
 	public int quorumMargin() {
-		int voting = (int) nodes().stream().filter((node) -> node.state().isVoting()).count();
+		return margin(nodes());
+	}
+
+	private int margin(List<NodeStatus> nodes) {
+		int voting = (int) nodes.stream().filter((node) -> node.state().isVoting()).count();
 		return voting - (this.servers.size() / 2 + 1);
 	}
 

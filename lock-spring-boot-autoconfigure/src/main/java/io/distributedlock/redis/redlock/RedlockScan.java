@@ -1,8 +1,6 @@
 package io.distributedlock.redis.redlock;
 
-import java.util.Collections;
-import java.util.List;
-import java.util.Optional;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -28,31 +26,21 @@ final class RedlockScan implements KeyScan.Nodes {
 	}
 
 	CompletionStage<LockPage> page(@Nullable String cursor, int size) {
-		return new KeyScan(this, this.quorum.scripts().keys(), size).from(cursor).thenCompose((page) -> {
-			List<CompletableFuture<Optional<LockState>>> states = page.locks()
-				.stream()
-				.map((lock) -> inspect(lock).toCompletableFuture())
-				.toList();
-			return CompletableFuture.allOf(states.toArray(CompletableFuture[]::new))
-				.thenApply((ignored) -> new LockPage(
-						states.stream().map(CompletableFuture::join).flatMap(Optional::stream).toList(), page.next()));
-		});
+		return new KeyScan(this, this.quorum.scripts().keys(), size, this::inspect).from(cursor);
 	}
 
 	/**
 	 * Inspect a lock on all nodes.
-	 * @return its state, if it is held and was not reported for an earlier node
+	 * @return its state, without a holder if the lock was reported for an earlier node
 	 */
-	private CompletionStage<Optional<LockState>> inspect(KeyScan.Found found) {
+	private CompletionStage<LockState> inspect(KeyScan.Found found) {
 		Inspection inspection = new Inspection(this.quorum, found.key(), true);
-		String foundOn = Collections.min(found.nodes());
-		inspection.ask(Quorum.PATIENCE.toNanos(), this.quorum.scripts().inspect(found.key(), found.lock()));
-		return inspection.result().thenApply((state) -> {
+		return inspection.start(found.lock()).thenApply((state) -> {
 			String holder = state.holder();
-			boolean reported = holder != null && inspection.nodesWith(holder)
+			boolean first = holder != null && inspection.nodesWith(holder)
 				.stream()
-				.noneMatch((node) -> id(this.quorum.nodes().indexOf(node.node())).compareTo(foundOn) < 0);
-			return reported ? Optional.of(state) : Optional.empty();
+				.noneMatch((node) -> id(this.quorum.nodes().indexOf(node.node())).compareTo(found.node()) < 0);
+			return first ? state : new LockState(found.key(), null, Duration.ZERO, 0);
 		});
 	}
 

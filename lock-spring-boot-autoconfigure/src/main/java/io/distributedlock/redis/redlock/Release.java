@@ -2,22 +2,27 @@ package io.distributedlock.redis.redlock;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 /**
  * Release of a lock on all nodes. A majority decides whether the owner held it.
  */
 final class Release extends Ballot<Long> {
 
-	private final Quorum quorum;
-
 	private final CompletableFuture<Boolean> result = new CompletableFuture<>();
 
 	Release(Quorum quorum, List<NodeConnection> asked) {
-		super(quorum.timer(), asked);
-		this.quorum = quorum;
+		super(quorum, asked);
 	}
 
-	CompletableFuture<Boolean> result() {
+	/**
+	 * Ask the nodes.
+	 * @param release releases the lock on a node, and returns 1 if the owner held it
+	 * @return whether the owner held the lock
+	 */
+	CompletionStage<Boolean> start(long timeout, Function<NodeConnection, CompletionStage<Long>> release) {
+		ask((node) -> timeout, release);
 		return this.result;
 	}
 
@@ -27,7 +32,7 @@ final class Release extends Ballot<Long> {
 	}
 
 	private boolean isHeld() {
-		return count(1) >= this.quorum.majority();
+		return count(1) >= majority();
 	}
 
 	private boolean isNotHeld() {
@@ -37,7 +42,7 @@ final class Release extends Ballot<Long> {
 			// A node in quarantine may have lost the lock
 			votes += (isAnswer(i, 0) && voter(i).isVoting(now)) ? 1 : 0;
 		}
-		return this.quorum.isImpossibleWithout(votes);
+		return quorum().isImpossibleWithout(votes);
 	}
 
 	private int count(long answer) {
@@ -56,12 +61,12 @@ final class Release extends Ballot<Long> {
 	@Override
 	void ended() {
 		// A repeated release finds nothing any more
-		boolean isGone = answers() >= this.quorum.majority() && count(1) == 0;
+		boolean isGone = answers() >= majority() && count(1) == 0;
 		if (isHeld() || isNotHeld() || isGone) {
 			this.result.complete(isHeld());
 		}
 		else {
-			this.result.completeExceptionally(this.quorum.notReached(this));
+			this.result.completeExceptionally(quorum().notReached(this));
 		}
 	}
 

@@ -2,6 +2,7 @@ package io.distributedlock.redis.redlock;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
 
 import io.distributedlock.store.LeaseRequest;
@@ -13,19 +14,17 @@ import org.jspecify.annotations.Nullable;
  */
 final class Renewal extends Ballot<List<Boolean>> {
 
-	private final Quorum quorum;
-
 	private final List<LeaseRequest> leases;
 
 	private final CompletableFuture<List<RenewReply>> result = new CompletableFuture<>();
 
 	Renewal(Quorum quorum, List<LeaseRequest> leases) {
-		super(quorum.timer(), quorum.voters());
-		this.quorum = quorum;
+		super(quorum, quorum.voters());
 		this.leases = leases;
 	}
 
-	CompletableFuture<List<RenewReply>> result() {
+	CompletionStage<List<RenewReply>> start(long timeout) {
+		ask(timeout, quorum().scripts().renew(this.leases, quorum().owners()::grantedToken));
 		return this.result;
 	}
 
@@ -40,10 +39,10 @@ final class Renewal extends Ballot<List<Boolean>> {
 	}
 
 	private RenewReply reply(int lease) {
-		if (count(lease, true) >= this.quorum.majority()) {
+		if (count(lease, true) >= majority()) {
 			return RenewReply.RENEWED;
 		}
-		return this.quorum.isImpossibleWithout(count(lease, false)) ? RenewReply.LOST : RenewReply.UNKNOWN;
+		return quorum().isImpossibleWithout(count(lease, false)) ? RenewReply.LOST : RenewReply.UNKNOWN;
 	}
 
 	private int count(int lease, boolean held) {
@@ -64,7 +63,7 @@ final class Renewal extends Ballot<List<Boolean>> {
 			this.result.complete(replies);
 		}
 		else {
-			this.result.completeExceptionally(this.quorum.notReached(this));
+			this.result.completeExceptionally(quorum().notReached(this));
 		}
 		for (int i = 0; i < size(); i++) {
 			restore(voter(i), vote(i));
@@ -72,7 +71,7 @@ final class Renewal extends Ballot<List<Boolean>> {
 	}
 
 	@Override
-	void late(NodeConnection voter, @Nullable List<Boolean> vote) {
+	void answeredLate(NodeConnection voter, @Nullable List<Boolean> vote) {
 		restore(voter, vote);
 	}
 
@@ -92,10 +91,10 @@ final class Renewal extends Ballot<List<Boolean>> {
 	 * Restore a lease, unless its owner has released it.
 	 */
 	private void restore(NodeConnection voter, LeaseRequest lease) {
-		QuorumOwner owner = this.quorum.owners().find(lease);
+		QuorumOwner owner = quorum().owners().find(lease);
 		Long token = (owner != null) ? owner.grantedToken() : null;
 		if (owner != null && token != null) {
-			voter.run(this.quorum.scripts().restore(lease, token), owner);
+			voter.run(quorum().scripts().restore(lease, token), owner);
 		}
 	}
 

@@ -7,22 +7,29 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 import io.distributedlock.redis.internal.LuaScript;
-import io.distributedlock.redis.internal.LuaScripts;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.output.IntegerOutput;
 import io.lettuce.core.output.NestedMultiOutput;
+import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
+import io.netty.buffer.ByteBuf;
 
 /**
- * Call of a script, the same for all nodes.
+ * Call of a script, the same for all nodes. It serves Lettuce as the arguments of
+ * {@code EVALSHA}, so that they are encoded only once.
  *
  * @param <T> the type of the reply of a node
  * @param <R> the type of the result
  */
-final class ScriptCall<T, R> {
+final class ScriptCall<T, R> extends CommandArgs<byte[], byte[]> {
+
+	/**
+	 * The longest frame of an argument: a dollar sign, its length and two line ends.
+	 */
+	private static final int FRAME = 15;
 
 	private final LuaScript script;
 
@@ -36,17 +43,25 @@ final class ScriptCall<T, R> {
 
 	private final byte[][] arguments;
 
-	private final EncodedArguments byDigest;
+	private final byte[] encoded;
+
+	private int length;
 
 	private ScriptCall(LuaScript script, ScriptOutputType type, Supplier<CommandOutput<byte[], byte[], T>> output,
 			Function<T, R> reader, byte[][] keys, byte[]... arguments) {
+		super(ByteArrayCodec.INSTANCE);
 		this.script = script;
 		this.type = type;
 		this.output = output;
 		this.reader = reader;
 		this.keys = keys;
 		this.arguments = arguments;
-		this.byDigest = new EncodedArguments(script.digest().getBytes(StandardCharsets.US_ASCII), keys, arguments);
+		byte[] digest = script.digest().getBytes(StandardCharsets.US_ASCII);
+		byte[] keyCount = Integer.toString(keys.length).getBytes(StandardCharsets.US_ASCII);
+		this.encoded = new byte[size(digest, keyCount) + size(keys) + size(arguments)];
+		write(digest, keyCount);
+		write(keys);
+		write(arguments);
 	}
 
 	/**
@@ -71,11 +86,51 @@ final class ScriptCall<T, R> {
 	 * @param sender sends each of the commands
 	 */
 	CompletionStage<R> on(RedisAsyncCommands<byte[], byte[]> node, Sender sender) {
-		CompletionStage<T> sent = sender
-			.send(() -> node.dispatch(CommandType.EVALSHA, this.output.get(), this.byDigest));
-		return LuaScripts.run(sent,
+		CompletionStage<T> sent = sender.send(() -> node.dispatch(CommandType.EVALSHA, this.output.get(), this));
+		return LuaScript.resultOf(sent,
 				() -> sender.send(() -> node.eval(this.script.source(), this.type, this.keys, this.arguments)),
 				this.reader);
+	}
+
+	@Override
+	public int count() {
+		return 2 + this.keys.length + this.arguments.length;
+	}
+
+	@Override
+	public void encode(ByteBuf buffer) {
+		buffer.writeBytes(this.encoded, 0, this.length);
+	}
+
+	private static int size(byte[]... arguments) {
+		int size = FRAME * arguments.length;
+		for (byte[] argument : arguments) {
+			size += argument.length;
+		}
+		return size;
+	}
+
+	private void write(byte[]... arguments) {
+		for (byte[] argument : arguments) {
+			this.encoded[this.length++] = '$';
+			writeNumber(argument.length);
+			writeEndOfLine();
+			System.arraycopy(argument, 0, this.encoded, this.length, argument.length);
+			this.length += argument.length;
+			writeEndOfLine();
+		}
+	}
+
+	private void writeNumber(int number) {
+		if (number >= 10) {
+			writeNumber(number / 10);
+		}
+		this.encoded[this.length++] = (byte) ('0' + number % 10);
+	}
+
+	private void writeEndOfLine() {
+		this.encoded[this.length++] = '\r';
+		this.encoded[this.length++] = '\n';
 	}
 
 	/**

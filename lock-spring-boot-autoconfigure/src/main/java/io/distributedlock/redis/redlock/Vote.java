@@ -1,10 +1,9 @@
 package io.distributedlock.redis.redlock;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 
-import io.distributedlock.redis.internal.LockStates;
+import io.distributedlock.redis.internal.Replies;
 
 /**
  * Answer of a node to the question for its vote.
@@ -21,10 +20,9 @@ sealed interface Vote {
 			if (number == 1) {
 				return new Given(proposed);
 			}
-			return (number > 0) ? new Given(Scripts.first(number)) : new Outdated(-number);
+			return (number > 0) ? new Given(FencingTokens.first(number)) : new Outdated(-number);
 		}
-		return new Taken(new String((byte[]) reply.get(1), StandardCharsets.UTF_8), LockStates.timeToLive(number),
-				(Long) reply.get(2));
+		return new Taken(Replies.text(reply.get(1)), Replies.timeToLive(number), (Long) reply.get(2));
 	}
 
 	/**

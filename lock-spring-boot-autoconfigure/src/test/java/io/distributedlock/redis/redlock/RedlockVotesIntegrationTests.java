@@ -164,8 +164,9 @@ class RedlockVotesIntegrationTests {
 		this.nodes.server(0).cli("SET", "lock:{k}:fence", earlier);
 		assertThat(await(this.store.renew(List.of(REQUEST)))).containsExactly(RenewReply.RENEWED);
 		await().untilAsserted(() -> assertThat(this.nodes.server(0).cli("GET", "lock:{k}:fence"))
-			.isEqualTo(Long.toString(Scripts.last(granted.fencingToken()))));
-		this.nodes.server(0).cli("EVAL", source(Scripts.WITHDRAW), "1", "lock:{k}", REQUEST.owner(), earlier, "20000");
+			.isEqualTo(Long.toString(FencingTokens.last(granted.fencingToken()))));
+		this.nodes.server(0)
+			.cli("EVAL", source(NodeScripts.WITHDRAW), "1", "lock:{k}", REQUEST.owner(), earlier, "20000");
 		assertThat(this.nodes.server(0).cli("GET", "lock:{k}")).isEqualTo(REQUEST.owner());
 		assertThat((Long) this.nodes.server(0).cli("PTTL", "lock:{k}:fence")).isGreaterThan(50_000L);
 	}
@@ -180,7 +181,7 @@ class RedlockVotesIntegrationTests {
 		node.cli("ZADD", "lock:{k}:votes", earlier, reader.owner());
 		assertThat(await(this.store.renew(List.of(reader)))).containsExactly(RenewReply.RENEWED);
 		await().untilAsserted(() -> assertThat(node.cli("ZSCORE", "lock:{k}:votes", reader.owner()))
-			.isEqualTo(Long.toString(Scripts.last(granted.fencingToken()))));
+			.isEqualTo(Long.toString(FencingTokens.last(granted.fencingToken()))));
 		assertThat(share(node, "withdraw", reader.owner(), earlier, "20000")).isEqualTo(0L);
 		assertThat(node.cli("ZSCORE", "lock:{k}:readers", reader.owner())).isNotNull();
 	}
@@ -269,7 +270,7 @@ class RedlockVotesIntegrationTests {
 	}
 
 	private static Object share(RedisServerProcess node, String... arguments) {
-		List<String> command = new ArrayList<>(List.of("EVAL", source(Scripts.SHARE), "1", "lock:{k}"));
+		List<String> command = new ArrayList<>(List.of("EVAL", source(NodeScripts.SHARE), "1", "lock:{k}"));
 		command.addAll(List.of(arguments));
 		return node.cli(command.toArray(String[]::new));
 	}
@@ -333,7 +334,7 @@ class RedlockVotesIntegrationTests {
 	void questionIsNotSentAgainAfterTheRelease() {
 		RedisServerProcess forgetful = this.nodes.server(2);
 		forgetful.cli("SCRIPT", "FLUSH");
-		forgetful.cli("SCRIPT", "LOAD", source(Scripts.RELEASE));
+		forgetful.cli("SCRIPT", "LOAD", source(NodeScripts.RELEASE));
 		this.nodes.proxy(2).delayReplies(DELAY);
 		assertThat(acquire(REQUEST)).isInstanceOf(Granted.class);
 		assertThat(await(this.store.release(REQUEST))).isTrue();
@@ -353,9 +354,9 @@ class RedlockVotesIntegrationTests {
 		RedisServerProcess forgetful = this.nodes.server(2);
 		awaitListening();
 		forgetful.cli("SCRIPT", "FLUSH");
-		forgetful.cli("SCRIPT", "LOAD", source(Scripts.RELEASE));
+		forgetful.cli("SCRIPT", "LOAD", source(NodeScripts.RELEASE));
 		if (knowsAcquire) {
-			forgetful.cli("SCRIPT", "LOAD", source(Scripts.ACQUIRE));
+			forgetful.cli("SCRIPT", "LOAD", source(NodeScripts.ACQUIRE));
 		}
 		this.nodes.proxy(2).delayReplies(DELAY);
 		assertThat(acquireOrWait(REQUEST)).isInstanceOf(Busy.class);

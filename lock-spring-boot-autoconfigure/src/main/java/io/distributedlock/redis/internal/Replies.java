@@ -4,6 +4,11 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.store.LeaseRequest;
@@ -12,13 +17,38 @@ import io.distributedlock.store.LockStore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the replies of the scripts that inspect a lock.
+ * Collects and reads the replies of Redis.
  *
  * @since 1.0
  */
-public final class LockStates {
+public final class Replies {
 
-	private LockStates() {
+	private Replies() {
+	}
+
+	/**
+	 * Collect several replies.
+	 * @param <T> the type of a reply
+	 * @param replies the pending replies
+	 * @return a stage that ends after all of them: with the replies in order, or with the
+	 * failure of one
+	 */
+	public static <T> CompletionStage<List<T>> all(Stream<? extends CompletionStage<T>> replies) {
+		List<CompletableFuture<T>> pending = replies.map(CompletionStage::toCompletableFuture).toList();
+		return CompletableFuture.allOf(pending.toArray(CompletableFuture[]::new))
+			.thenApply((ignored) -> pending.stream().map(CompletableFuture::join).toList());
+	}
+
+	/**
+	 * Read the reply to {@code INFO}.
+	 * @param info the reply
+	 * @return the values by their names
+	 */
+	public static Map<String, String> info(String info) {
+		return info.lines()
+			.filter((line) -> line.indexOf(':') > 0)
+			.collect(Collectors.toMap((line) -> line.substring(0, line.indexOf(':')),
+					(line) -> line.substring(line.indexOf(':') + 1).trim(), (first, second) -> second));
 	}
 
 	/**
@@ -30,7 +60,7 @@ public final class LockStates {
 	 * any
 	 * @return the state
 	 */
-	public static LockState read(String key, List<Object> reply) {
+	public static LockState lockState(String key, List<Object> reply) {
 		String holder = (reply.get(0) != null) ? text(reply.get(0)) : null;
 		long fence = (Long) reply.get(2);
 		List<?> waiters = (reply.size() > 4) ? (List<?>) reply.get(5) : List.of();
@@ -41,10 +71,15 @@ public final class LockStates {
 	}
 
 	private static List<String> texts(List<?> replies) {
-		return replies.stream().map(LockStates::text).toList();
+		return replies.stream().map(Replies::text).toList();
 	}
 
-	private static String text(Object reply) {
+	/**
+	 * Read a string.
+	 * @param reply the bytes that Redis has returned
+	 * @return the text
+	 */
+	public static String text(Object reply) {
 		return new String((byte[]) reply, StandardCharsets.UTF_8);
 	}
 

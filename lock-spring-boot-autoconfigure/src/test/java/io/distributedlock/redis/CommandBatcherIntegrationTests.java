@@ -31,7 +31,7 @@ import static org.mockito.Mockito.mock;
  * were sent alone.
  */
 @Timeout(60)
-class LockCommandsIntegrationTests {
+class CommandBatcherIntegrationTests {
 
 	private static final Duration TTL = Duration.ofSeconds(20);
 

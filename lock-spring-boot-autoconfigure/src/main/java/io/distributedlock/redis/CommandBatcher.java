@@ -1,6 +1,5 @@
 package io.distributedlock.redis;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,8 +23,8 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.LockClientResources;
 import io.distributedlock.redis.internal.LuaScript;
-import io.distributedlock.redis.internal.LuaScripts;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.redis.internal.Replies;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
@@ -40,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * sees the locks of one slot only, so each command has its own call. The same applies
  * behind a proxy that hides a Cluster, once it has refused a shared call.
  */
-final class LockCommands {
+final class CommandBatcher {
 
 	/**
 	 * One call that Redis executes, and one on its way. More calls were slower with 64
@@ -99,7 +98,7 @@ final class LockCommands {
 	private volatile long noticedAt;
 
 	/**
-	 * Create the sender.
+	 * Create a batcher.
 	 * @param connection returns the connection, or throws an exception if there is none
 	 * @param failures receives the failure of a command and returns the one for its
 	 * caller
@@ -110,12 +109,12 @@ final class LockCommands {
 	 * @param scripts the scripts
 	 * @param movingSlot the commands to use while a slot moves
 	 */
-	LockCommands(Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection, UnaryOperator<Throwable> failures,
+	CommandBatcher(Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection, UnaryOperator<Throwable> failures,
 			Executor executor, boolean oneSlot, LockScripts scripts, MovingSlot movingSlot) {
 		this(connection, failures, executor, oneSlot, scripts, movingSlot, System::nanoTime);
 	}
 
-	LockCommands(Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection, UnaryOperator<Throwable> failures,
+	CommandBatcher(Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection, UnaryOperator<Throwable> failures,
 			Executor executor, boolean oneSlot, LockScripts scripts, MovingSlot movingSlot, LongSupplier nanoTime) {
 		this.nanoTime = nanoTime;
 		this.connection = connection;
@@ -146,8 +145,8 @@ final class LockCommands {
 	}
 
 	/**
-	 * Abandon the calls if they have had no answer for too long. Not at the first sight
-	 * of that: if this JVM stood still, the answers are about to be read.
+	 * Abandon the calls if they have had no answer for too long. Wait a moment first: if
+	 * this JVM was paused, the answers are about to be read.
 	 */
 	private void abandonSilentCalls() {
 		long now = this.nanoTime.getAsLong();
@@ -189,7 +188,7 @@ final class LockCommands {
 		int seen = 1;
 		while (seen != 0) {
 			while (!this.waiting.isEmpty() && (this.oneSlot || this.calls.get() < MAX_CALLS)) {
-				List<LockCommand> commands = next();
+				List<LockCommand> commands = nextBatch();
 				// The commands may have failed since the check above
 				if (!commands.isEmpty()) {
 					call(commands);
@@ -199,13 +198,13 @@ final class LockCommands {
 		}
 	}
 
-	private List<LockCommand> next() {
+	private List<LockCommand> nextBatch() {
 		List<LockCommand> commands = new ArrayList<>(1);
 		LockCommand command = this.waiting.poll();
 		while (command != null) {
 			commands.add(command);
-			int most = command.isShared() ? MAX_SHARED_COMMANDS_PER_CALL : MAX_COMMANDS_PER_CALL;
-			command = (commands.size() < most) ? this.waiting.poll() : null;
+			int limit = command.isShared() ? MAX_SHARED_COMMANDS_PER_CALL : MAX_COMMANDS_PER_CALL;
+			command = (commands.size() < limit) ? this.waiting.poll() : null;
 		}
 		return commands;
 	}
@@ -216,7 +215,7 @@ final class LockCommands {
 	 * @param reason the failure for the callers
 	 */
 	void abandonCalls(LockStoreUnavailableException reason) {
-		this.underWay.forEach((call) -> ended(call, null, reason));
+		this.underWay.forEach((call) -> endCall(call, null, reason));
 	}
 
 	private void call(List<LockCommand> commands) {
@@ -229,10 +228,10 @@ final class LockCommands {
 		this.underWay.add(call);
 		try {
 			run(this.connection.get(), script(commands), keys(commands), arguments(commands))
-				.whenComplete((replies, failure) -> ended(call, replies, failure));
+				.whenComplete((replies, failure) -> endCall(call, replies, failure));
 		}
 		catch (RuntimeException ex) {
-			ended(call, null, ex);
+			endCall(call, null, ex);
 		}
 	}
 
@@ -243,12 +242,12 @@ final class LockCommands {
 	private CompletionStage<List<Object>> run(RedisClusterAsyncCommands<byte[], byte[]> connected, LuaScript script,
 			byte[][] keys, byte[][] arguments) {
 		return this.known.add(script)
-				? LuaScripts.runSource(connected, script, ScriptOutputType.MULTI, Function.identity(), keys, arguments)
-				: LuaScripts.run(connected, script, ScriptOutputType.MULTI, Function.identity(), keys, arguments);
+				? script.runSource(connected, ScriptOutputType.MULTI, Function.identity(), keys, arguments)
+				: script.run(connected, ScriptOutputType.MULTI, Function.identity(), keys, arguments);
 	}
 
 	private LuaScript script(List<LockCommand> commands) {
-		if (areShared(commands)) {
+		if (anyShared(commands)) {
 			return this.scripts.runShared();
 		}
 		if (commands.size() > 1) {
@@ -260,7 +259,7 @@ final class LockCommands {
 	/**
 	 * Return whether any of the owners accepts others.
 	 */
-	private static boolean areShared(List<LockCommand> commands) {
+	private static boolean anyShared(List<LockCommand> commands) {
 		for (int i = 0; i < commands.size(); i++) {
 			if (commands.get(i).isShared()) {
 				return true;
@@ -273,7 +272,7 @@ final class LockCommands {
 		if (commands.size() == 1) {
 			return commands.get(0).keys();
 		}
-		int each = areShared(commands) ? 4 : 3;
+		int each = anyShared(commands) ? 4 : 3;
 		byte[][] keys = new byte[each * commands.size()][];
 		for (int i = 0; i < commands.size(); i++) {
 			byte[][] own = commands.get(i).keys();
@@ -295,7 +294,7 @@ final class LockCommands {
 		return arguments;
 	}
 
-	private void ended(Call call, @Nullable List<Object> replies, @Nullable Throwable failure) {
+	private void endCall(Call call, @Nullable List<Object> replies, @Nullable Throwable failure) {
 		if (!this.underWay.remove(call)) {
 			return;
 		}
@@ -319,12 +318,15 @@ final class LockCommands {
 		}
 		else if (failure != null) {
 			Throwable reason = this.failures.apply(failure);
-			commands.forEach((command) -> failed(command, reason));
+			commands.forEach((command) -> retryOrFail(command, reason));
 			fail(unsent, reason);
 		}
 	}
 
-	private void failed(LockCommand command, Throwable failure) {
+	/**
+	 * Repeat a command key by key if its slot is moving, otherwise fail it.
+	 */
+	private void retryOrFail(LockCommand command, Throwable failure) {
 		if (!RedisErrors.isSlotMoving(failure)) {
 			command.reply().completeExceptionally(failure);
 			return;
@@ -366,9 +368,9 @@ final class LockCommands {
 
 	private void answer(LockCommand command, Object reply) {
 		if (reply instanceof List<?> values && values.size() == 1) {
-			String message = new String((byte[]) values.get(0), StandardCharsets.UTF_8);
+			String message = Replies.text(values.get(0));
 			LockStoreException failure = RedisErrors.translate(new RedisCommandExecutionException(message));
-			failed(command, this.failures.apply(failure));
+			retryOrFail(command, this.failures.apply(failure));
 		}
 		else {
 			command.reply().complete(reply);

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-class LockStatesTests {
+class RepliesTests {
 
 	@Test
 	void timeOfTheLatestGrantIsThatOfAnExclusiveHolderOnly() {
@@ -21,7 +21,7 @@ class LockStatesTests {
 
 	private static LockState heldBy(String holder) {
 		long grantedAt = 1_000_000;
-		return LockStates.read("k", List.of(holder.getBytes(StandardCharsets.UTF_8), 500L,
+		return Replies.lockState("k", List.of(holder.getBytes(StandardCharsets.UTF_8), 500L,
 				grantedAt + LockStore.TOKENS_PER_GRANT - 1, grantedAt + 3_000_000));
 	}
 

@@ -31,9 +31,9 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.withSettings;
 
 /**
- * Tests for {@link LockCommands} on a faulty connection.
+ * Tests for {@link CommandBatcher} on a faulty connection.
  */
-class LockCommandsTests {
+class CommandBatcherTests {
 
 	private final AtomicInteger calls = new AtomicInteger();
 
@@ -45,9 +45,9 @@ class LockCommandsTests {
 
 	private final RedisClusterAsyncCommands<byte[], byte[]> connection = connection(this::answer);
 
-	private final LockCommands commands = new LockCommands(() -> this.connection, (failure) -> failure, Runnable::run,
-			false, LockScripts.of("lock:grants:", Duration.ofMinutes(1), 64), new MovingSlot(Duration.ofMinutes(1), 64),
-			this.time::get);
+	private final CommandBatcher commands = new CommandBatcher(() -> this.connection, (failure) -> failure,
+			Runnable::run, false, LockScripts.of("lock:grants:", Duration.ofMinutes(1), 64),
+			new MovingSlot(Duration.ofMinutes(1), 64), this.time::get);
 
 	@Test
 	void abandonedCallsDoNotBlockLaterOnes() {

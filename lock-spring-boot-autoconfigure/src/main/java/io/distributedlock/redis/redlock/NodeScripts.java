@@ -10,8 +10,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 import io.distributedlock.redis.internal.LockKeys;
-import io.distributedlock.redis.internal.LockStates;
 import io.distributedlock.redis.internal.LuaScript;
+import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The scripts that nodes run, with their keys and arguments.
  */
-final class Scripts {
+final class NodeScripts {
 
 	static final LuaScript ACQUIRE = LuaScript.load("redlock/acquire.lua", "token.lua", "look.lua", "redlock/fence.lua",
 			"redlock/turns.lua", "redlock/acquire-in-turn.lua");
@@ -60,7 +60,7 @@ final class Scripts {
 
 	private final Duration maxTtl;
 
-	Scripts(RedlockSettings settings) {
+	NodeScripts(RedlockSettings settings) {
 		this.keys = new LockKeys(settings.keyPrefix());
 		this.channels = settings.keyPrefix() + "hints:";
 		this.fenceTtl = settings.fenceTtl();
@@ -101,14 +101,14 @@ final class Scripts {
 	 */
 	ScriptCall<?, Vote> acquire(LeaseRequest request, long token, long ahead, @Nullable Long ticket) {
 		long fence = Math.max(request.ttl().toMillis(), this.fenceTtl.toMillis()) + Math.max(ahead, 0) / 1000;
-		byte[][] arguments = withTicket(ticket, bytes(request.owner()), millis(request.ttl()), number(last(token)),
+		byte[][] arguments = withTicket(ticket, bytes(request.owner()), millis(request.ttl()), lastToken(token),
 				number(fence));
 		return ScriptCall.list(isShared(request) ? SHARE : ACQUIRE, (reply) -> Vote.of(reply, token), lock(request),
 				isShared(request) ? forReader("acquire", arguments) : arguments);
 	}
 
 	/**
-	 * Give back a vote of an owner. The owner gets a place among the waiters if it waits.
+	 * Withdraw a vote of an owner. The owner gets a place among the waiters if it waits.
 	 * @param token the first of the proposed fencing tokens
 	 */
 	Leftover withdraw(QuorumOwner owner, long token) {
@@ -120,7 +120,7 @@ final class Scripts {
 
 	private ScriptCall<?, Long> withdrawal(LeaseRequest request, long token, @Nullable Long ticket) {
 		return call(WITHDRAW, "withdraw", request,
-				withTicket(ticket, bytes(request.owner()), number(last(token)), millis(request.ttl())));
+				withTicket(ticket, bytes(request.owner()), lastToken(token), millis(request.ttl())));
 	}
 
 	/**
@@ -223,7 +223,7 @@ final class Scripts {
 	 * @param token the first of the granted fencing tokens
 	 */
 	ScriptCall<?, Long> restore(LeaseRequest request, long token) {
-		return call(RESTORE, "restore", request, bytes(request.owner()), millis(request.ttl()), number(last(token)),
+		return call(RESTORE, "restore", request, bytes(request.owner()), millis(request.ttl()), lastToken(token),
 				fenceTtl(request.ttl()));
 	}
 
@@ -235,8 +235,7 @@ final class Scripts {
 	 * Renew leases.
 	 * @param token returns the first fencing token of a lease, or null if it is not known
 	 */
-	Function<NodeConnection, CompletionStage<List<Boolean>>> renew(List<LeaseRequest> requests,
-			Function<LeaseRequest, @Nullable Long> token) {
+	ScriptCall<?, List<Boolean>> renew(List<LeaseRequest> requests, Function<LeaseRequest, @Nullable Long> token) {
 		byte[][] locks = new byte[requests.size()][];
 		byte[][] arguments = new byte[1 + 3 * requests.size()][];
 		arguments[0] = millis(this.fenceTtl);
@@ -246,10 +245,9 @@ final class Scripts {
 			Long first = token.apply(request);
 			arguments[3 * i + 1] = bytes(request.owner());
 			arguments[3 * i + 2] = millis(request.ttl());
-			arguments[3 * i + 3] = number((first != null) ? last(first) : null);
+			arguments[3 * i + 3] = (first != null) ? lastToken(first) : bytes("");
 		}
-		ScriptCall<?, List<Boolean>> call = ScriptCall.list(RENEW, Scripts::held, locks, arguments);
-		return (node) -> node.run(call);
+		return ScriptCall.list(RENEW, NodeScripts::held, locks, arguments);
 	}
 
 	private static List<Boolean> held(List<Object> reply) {
@@ -258,20 +256,12 @@ final class Scripts {
 
 	/**
 	 * Inspect a lock.
-	 */
-	Function<NodeConnection, CompletionStage<LockState>> inspect(String key) {
-		return inspect(key, this.keys.lock(key));
-	}
-
-	/**
-	 * Inspect a lock.
 	 * @param key the key of the lock
 	 * @param lock its Redis key
 	 */
-	Function<NodeConnection, CompletionStage<LockState>> inspect(String key, byte[] lock) {
-		ScriptCall<?, LockState> call = ScriptCall.list(INSPECT, (reply) -> LockStates.read(key, reply),
-				new byte[][] { lock }, number((long) LockStore.MAX_WAITERS));
-		return (node) -> node.run(call);
+	ScriptCall<?, LockState> inspect(String key, byte[] lock) {
+		return ScriptCall.list(INSPECT, (reply) -> Replies.lockState(key, reply), new byte[][] { lock },
+				number(LockStore.MAX_WAITERS));
 	}
 
 	/**
@@ -281,26 +271,16 @@ final class Scripts {
 		return this.keys;
 	}
 
-	/**
-	 * Return the last of the fencing tokens that come with a grant.
-	 */
-	static long last(long token) {
-		return token + LockStore.TOKENS_PER_GRANT - 1;
-	}
-
-	/**
-	 * Return the first of the fencing tokens that come with a grant.
-	 */
-	static long first(long lastToken) {
-		return lastToken - LockStore.TOKENS_PER_GRANT + 1;
-	}
-
 	private static byte[] millis(Duration duration) {
 		return number(duration.toMillis());
 	}
 
-	private static byte[] number(@Nullable Long number) {
-		return bytes((number != null) ? number.toString() : "");
+	private static byte[] lastToken(long first) {
+		return number(FencingTokens.last(first));
+	}
+
+	private static byte[] number(long number) {
+		return bytes(Long.toString(number));
 	}
 
 	private static byte[] bytes(String text) {
