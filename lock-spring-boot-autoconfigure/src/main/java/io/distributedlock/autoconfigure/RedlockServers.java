@@ -7,7 +7,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 
-import io.distributedlock.redis.redlock.RedlockServer;
+import io.distributedlock.redis.redlock.NodeSettings;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SslOptions;
@@ -40,13 +40,13 @@ final class RedlockServers {
 	 * Return the servers.
 	 * @throws NoLockStoreException if they cannot form a quorum
 	 */
-	List<RedlockServer> get() {
-		List<RedlockServer> servers = new ArrayList<>();
+	List<NodeSettings> get() {
+		List<NodeSettings> servers = new ArrayList<>();
 		for (RedlockProperties.Node node : this.properties.getNodes()) {
 			servers.add(server(node, "%s[%d]".formatted(PROPERTY, servers.size())));
 		}
 		Set<String> addresses = new LinkedHashSet<>();
-		for (RedlockServer server : servers) {
+		for (NodeSettings server : servers) {
 			if (!addresses.add(server.address())) {
 				throw new NoLockStoreException("The property '%s' names the node %s twice.".formatted(PROPERTY, server),
 						"Give each node a server of its own.");
@@ -61,7 +61,7 @@ final class RedlockServers {
 		return servers;
 	}
 
-	private RedlockServer server(RedlockProperties.Node node, String name) {
+	private NodeSettings server(RedlockProperties.Node node, String name) {
 		String text = node.getUri();
 		if (!StringUtils.hasText(text)) {
 			throw new NoLockStoreException("The property '%s' has no URI.".formatted(name),
@@ -86,7 +86,7 @@ final class RedlockServers {
 			uri.setSsl(true);
 			sslOptions = BootRedisConnection.sslOptions(this.sslBundles.getObject().getBundle(bundle));
 		}
-		return new RedlockServer(uri, sslOptions, timeout(name, "node-timeout", node.getNodeTimeout()),
+		return new NodeSettings(uri, sslOptions, timeout(name, "node-timeout", node.getNodeTimeout()),
 				timeout(name, "connect-timeout", node.getConnectTimeout()));
 	}
 

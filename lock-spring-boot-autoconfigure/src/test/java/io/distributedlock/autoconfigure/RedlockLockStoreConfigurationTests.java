@@ -6,8 +6,8 @@ import java.util.List;
 import io.distributedlock.LockOperations;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.redis.RedisLockTemplate;
+import io.distributedlock.redis.redlock.NodeSettings;
 import io.distributedlock.redis.redlock.RedlockLockStore;
-import io.distributedlock.redis.redlock.RedlockServer;
 import io.distributedlock.redis.redlock.RedlockSettings;
 import io.distributedlock.store.LockStore;
 import io.lettuce.core.RedisCredentials;
@@ -50,7 +50,7 @@ class RedlockLockStoreConfigurationTests {
 				.hasSingleBean(RedisConnectionFactory.class);
 			assertThat(context.getBean(RedlockLockStore.class)).extracting("settings")
 				.isEqualTo(RedlockSettings.defaults());
-			assertThat(servers(context)).extracting(RedlockServer::address)
+			assertThat(servers(context)).extracting(NodeSettings::address)
 				.containsExactly("127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3");
 		});
 	}
@@ -103,8 +103,8 @@ class RedlockLockStoreConfigurationTests {
 				"distributed-lock.redlock.nodes[2].uri=redis://three", "distributed-lock.redlock.username=all",
 				"distributed-lock.redlock.password=shared")
 			.run((context) -> {
-				List<RedlockServer> servers = servers(context);
-				assertThat(servers).extracting(RedlockServer::address)
+				List<NodeSettings> servers = servers(context);
+				assertThat(servers).extracting(NodeSettings::address)
 					.containsExactly("one:6379", "two:7000", "three:6379");
 				assertThat(servers).extracting((server) -> server.uri().isSsl()).containsExactly(false, true, false);
 				assertThat(servers.get(0).uri().getDatabase()).isEqualTo(2);
@@ -123,9 +123,9 @@ class RedlockLockStoreConfigurationTests {
 					"distributed-lock.redlock.nodes[1].uri=redis://two",
 					"distributed-lock.redlock.nodes[2].uri=redis://three")
 			.run((context) -> {
-				assertThat(servers(context)).extracting(RedlockServer::nodeTimeout)
+				assertThat(servers(context)).extracting(NodeSettings::nodeTimeout)
 					.containsExactly(Duration.ofMillis(200), null, null);
-				assertThat(servers(context)).extracting(RedlockServer::connectTimeout)
+				assertThat(servers(context)).extracting(NodeSettings::connectTimeout)
 					.containsExactly(Duration.ofSeconds(3), null, null);
 			});
 		String property = "distributed-lock.redlock.nodes[1].node-timeout=0";
@@ -195,11 +195,11 @@ class RedlockLockStoreConfigurationTests {
 	}
 
 	@SuppressWarnings("unchecked")
-	private static List<RedlockServer> servers(AssertableApplicationContext context) {
-		return (List<RedlockServer>) ReflectionTestUtils.getField(context.getBean(RedlockLockStore.class), "servers");
+	private static List<NodeSettings> servers(AssertableApplicationContext context) {
+		return (List<NodeSettings>) ReflectionTestUtils.getField(context.getBean(RedlockLockStore.class), "servers");
 	}
 
-	private static String credentials(RedlockServer server) {
+	private static String credentials(NodeSettings server) {
 		assertThat(server.uri().getCredentialsProvider()).isInstanceOf(ImmediateRedisCredentialsProvider.class);
 		RedisCredentials credentials = server.uri().getCredentialsProvider().resolveCredentials().block();
 		return credentials.getUsername() + ":" + new String(credentials.getPassword());

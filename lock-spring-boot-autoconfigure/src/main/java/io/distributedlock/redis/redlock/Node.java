@@ -54,7 +54,7 @@ final class Node {
 
 	private static final int MAX_LEFTOVERS = 10_000;
 
-	private final RedlockServer server;
+	private final NodeSettings server;
 
 	private final RedlockSettings settings;
 
@@ -99,7 +99,7 @@ final class Node {
 
 	private volatile boolean closed;
 
-	Node(RedlockServer server, RedlockSettings settings, RedisClient client, WallClock wallClock, Quorum quorum) {
+	Node(NodeSettings server, RedlockSettings settings, RedisClient client, WallClock wallClock, Quorum quorum) {
 		this.server = server;
 		this.settings = settings;
 		this.client = client;

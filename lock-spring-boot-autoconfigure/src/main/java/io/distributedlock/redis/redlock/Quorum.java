@@ -84,7 +84,7 @@ final class Quorum {
 	 */
 	private volatile boolean listening;
 
-	Quorum(List<RedlockServer> servers, RedlockSettings settings, WallClock wallClock, String instance,
+	Quorum(List<NodeSettings> servers, RedlockSettings settings, WallClock wallClock, String instance,
 			StoreListener listener) {
 		this.settings = settings;
 		this.wallClock = wallClock;
@@ -95,7 +95,7 @@ final class Quorum {
 		servers.forEach((server) -> add(server, this.scripts.channel(instance)));
 	}
 
-	private void add(RedlockServer server, String channel) {
+	private void add(NodeSettings server, String channel) {
 		int number = this.nodes.size();
 		// A broken connection is not repaired: the server behind the next one may
 		// have lost its votes
@@ -122,14 +122,14 @@ final class Quorum {
 				}));
 	}
 
-	private PubSubNodes subscriber(RedlockServer server) {
+	private PubSubNodes subscriber(NodeSettings server) {
 		RedisClient client = client(server, true);
 		return new FixedPubSubNodes(
 				List.of(() -> client.connectPubSubAsync(StringCodec.UTF8, this.settings.uri(server))),
 				() -> client.shutdown(0, 0, TimeUnit.SECONDS));
 	}
 
-	private RedisClient client(RedlockServer server, boolean reconnects) {
+	private RedisClient client(NodeSettings server, boolean reconnects) {
 		RedisClient client = RedisClient.create(this.resources);
 		client.setOptions(ClientOptions.builder()
 			.autoReconnect(reconnects)

@@ -53,7 +53,7 @@ public final class RedlockLockStore implements LockStore {
 	 */
 	private static final long MIN_PATIENCE = Duration.ofMillis(50).toNanos();
 
-	private final List<RedlockServer> servers;
+	private final List<NodeSettings> servers;
 
 	private final RedlockSettings settings;
 
@@ -67,15 +67,15 @@ public final class RedlockLockStore implements LockStore {
 	 * others
 	 * @param settings the settings
 	 */
-	public RedlockLockStore(List<RedlockServer> servers, RedlockSettings settings) {
+	public RedlockLockStore(List<NodeSettings> servers, RedlockSettings settings) {
 		this(servers, settings, WallClock.system());
 	}
 
-	RedlockLockStore(List<RedlockServer> servers, RedlockSettings settings, WallClock wallClock) {
+	RedlockLockStore(List<NodeSettings> servers, RedlockSettings settings, WallClock wallClock) {
 		Assert.isTrue(servers.size() >= 3 && servers.size() % 2 != 0,
 				"'servers' must be an odd number, at least three");
 		Set<String> addresses = new HashSet<>();
-		for (RedlockServer server : servers) {
+		for (NodeSettings server : servers) {
 			Assert.isTrue(addresses.add(server.address()), () -> "'servers' contains %s twice".formatted(server));
 		}
 		this.servers = List.copyOf(servers);
@@ -321,7 +321,7 @@ public final class RedlockLockStore implements LockStore {
 	 * @return the addresses, in the order in which they are configured
 	 */
 	public List<String> addresses() {
-		return this.servers.stream().map(RedlockServer::address).toList();
+		return this.servers.stream().map(NodeSettings::address).toList();
 	}
 
 	/**

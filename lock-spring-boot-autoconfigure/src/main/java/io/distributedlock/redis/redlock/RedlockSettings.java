@@ -60,7 +60,7 @@ public record RedlockSettings(String keyPrefix, @Nullable Duration nodeTimeout, 
 	 * Return how long to wait for the vote of a server on a lock: never so long that too
 	 * little of the lease would be left.
 	 */
-	Duration nodeTimeout(RedlockServer server, Duration ttl) {
+	Duration nodeTimeout(NodeSettings server, Duration ttl) {
 		Duration configured = (server.nodeTimeout() != null) ? server.nodeTimeout() : this.nodeTimeout;
 		// Not Duration.dividedBy(), which is slow, as each node is asked with this
 		return (configured != null) ? min(configured, Duration.ofNanos(ttl.toNanos() / 2))
@@ -70,14 +70,14 @@ public record RedlockSettings(String keyPrefix, @Nullable Duration nodeTimeout, 
 	/**
 	 * Return how long to wait for a connection to a server.
 	 */
-	Duration connectTimeout(RedlockServer server) {
+	Duration connectTimeout(NodeSettings server) {
 		return (server.connectTimeout() != null) ? server.connectTimeout() : this.connectTimeout;
 	}
 
 	/**
 	 * Return where to connect to for a server, with the time-out for that.
 	 */
-	RedisURI uri(RedlockServer server) {
+	RedisURI uri(NodeSettings server) {
 		return RedisURI.builder(server.uri()).withTimeout(connectTimeout(server)).build();
 	}
 

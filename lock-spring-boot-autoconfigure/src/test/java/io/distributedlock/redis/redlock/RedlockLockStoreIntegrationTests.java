@@ -224,7 +224,7 @@ class RedlockLockStoreIntegrationTests {
 		AtomicLong ahead = new AtomicLong();
 		RedlockSettings settings = new RedlockSettings("lock:", Duration.ofMillis(500), Duration.ofSeconds(2),
 				Duration.ofMinutes(2), true, Duration.ofMillis(200), Duration.ofMillis(500));
-		List<RedlockServer> servers = this.nodes.all().stream().map((node) -> RedlockServer.of(node.uri())).toList();
+		List<NodeSettings> servers = this.nodes.all().stream().map((node) -> NodeSettings.of(node.uri())).toList();
 		LockTemplate one = RedlockServers
 			.template(new RedlockLockStore(servers, settings, () -> WallClock.system().micros() + ahead.get()));
 		LockTemplate other = RedlockServers.template(new RedlockLockStore(servers, settings));
@@ -415,10 +415,10 @@ class RedlockLockStoreIntegrationTests {
 
 	@Test
 	void nodesMustBeAnOddNumberOfDifferentAddresses() {
-		RedlockServer one = RedlockServer.of("redis://one");
-		RedlockServer two = RedlockServer.of("redis://two");
-		RedlockServer three = RedlockServer.of("redis://secret@three");
-		RedlockServer four = RedlockServer.of("redis://four");
+		NodeSettings one = NodeSettings.of("redis://one");
+		NodeSettings two = NodeSettings.of("redis://two");
+		NodeSettings three = NodeSettings.of("redis://secret@three");
+		NodeSettings four = NodeSettings.of("redis://four");
 		RedlockSettings settings = RedlockSettings.defaults();
 		assertThatIllegalArgumentException().isThrownBy(() -> new RedlockLockStore(List.of(one), settings));
 		assertThatIllegalArgumentException()
@@ -501,7 +501,7 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	private RedlockLockStore store(WallClock clock) {
-		return new RedlockLockStore(this.nodes.all().stream().map((node) -> RedlockServer.of(node.uri())).toList(),
+		return new RedlockLockStore(this.nodes.all().stream().map((node) -> NodeSettings.of(node.uri())).toList(),
 				RedlockServers.settings(), clock);
 	}
 

@@ -72,7 +72,7 @@ final class RedlockServers implements AutoCloseable {
 	}
 
 	static RedlockLockStore store(List<? extends RedisEndpoint> nodes, RedlockSettings settings) {
-		return new RedlockLockStore(nodes.stream().map((node) -> RedlockServer.of(node.uri())).toList(), settings);
+		return new RedlockLockStore(nodes.stream().map((node) -> NodeSettings.of(node.uri())).toList(), settings);
 	}
 
 	static LockTemplate template(RedlockLockStore store) {

@@ -660,8 +660,8 @@ class RedlockVotesIntegrationTests {
 		}
 	}
 
-	private RedlockServer server(int node, @Nullable Duration nodeTimeout) {
-		return new RedlockServer(RedlockServer.of(this.nodes.proxy(node).uri()).uri(), SslOptions.create(), nodeTimeout,
+	private NodeSettings server(int node, @Nullable Duration nodeTimeout) {
+		return new NodeSettings(NodeSettings.of(this.nodes.proxy(node).uri()).uri(), SslOptions.create(), nodeTimeout,
 				null);
 	}
 

@@ -20,27 +20,27 @@ import org.springframework.util.Assert;
  * time of the {@link RedlockSettings}
  * @since 1.0
  */
-public record RedlockServer(RedisURI uri, SslOptions sslOptions, @Nullable Duration nodeTimeout,
+public record NodeSettings(RedisURI uri, SslOptions sslOptions, @Nullable Duration nodeTimeout,
 		@Nullable Duration connectTimeout) {
 
 	/**
-	 * Check the server.
+	 * Check the settings.
 	 */
-	public RedlockServer {
+	public NodeSettings {
 		Assert.isTrue(uri.getSentinels().isEmpty(), "'uri' must be that of a node, not of a Sentinel");
 	}
 
 	/**
-	 * Return a server.
+	 * Return the settings of the node at a URI.
 	 * @param uri such as {@code redis://user:password@host:6379} or {@code rediss://host}
-	 * @return the server
+	 * @return the settings
 	 */
-	public static RedlockServer of(String uri) {
-		return new RedlockServer(RedisURI.create(uri), SslOptions.create(), null, null);
+	public static NodeSettings of(String uri) {
+		return new NodeSettings(RedisURI.create(uri), SslOptions.create(), null, null);
 	}
 
 	/**
-	 * Return the address of the server, without the password.
+	 * Return the address of the node, without the password.
 	 * @return host and port, or the path of a socket
 	 */
 	public String address() {
