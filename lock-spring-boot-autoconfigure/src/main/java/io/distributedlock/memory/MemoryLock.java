@@ -20,6 +20,8 @@ final class MemoryLock {
 
 	private long fencingToken;
 
+	private long latestToken;
+
 	private long grantedAt;
 
 	private long expiresAt;
@@ -151,15 +153,24 @@ final class MemoryLock {
 	 * Return the last token of the latest grant.
 	 */
 	long lastToken() {
-		return this.fencingToken + LockStore.TOKENS_PER_GRANT - 1;
+		return this.latestToken + LockStore.TOKENS_PER_GRANT - 1;
 	}
 
 	Duration heldFor(long now) {
 		return Duration.ofNanos(now - this.grantedAt);
 	}
 
+	/**
+	 * Return the time until the last of all leases ends.
+	 */
 	Duration remaining(long now) {
-		return Duration.ofNanos(this.expiresAt - now);
+		long last = this.expiresAt - now;
+		if (this.others != null) {
+			for (Hold other : this.others) {
+				last = Math.max(last, other.expiresAt() - now);
+			}
+		}
+		return Duration.ofNanos(last);
 	}
 
 	/**
@@ -187,6 +198,7 @@ final class MemoryLock {
 	void keepFor(LeaseRequest request, Duration time, long token, long now) {
 		this.holder = request;
 		this.fencingToken = token;
+		this.latestToken = token;
 		this.grantedAt = now;
 		this.expiresAt = now + time.toNanos();
 	}
@@ -289,6 +301,7 @@ final class MemoryLock {
 	}
 
 	boolean isUnused(long now) {
+		expire(now);
 		return isFree(now) && (this.queue == null || this.queue.isEmpty());
 	}
 

@@ -78,6 +78,15 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 	}
 
 	@Test
+	void stateHasTheEndOfTheLastLeaseAndTheHighestFencingToken() {
+		acquire("long~");
+		long token = acquire("short~", LONG.dividedBy(4));
+		assertThat(inspect().remaining()).isGreaterThan(LONG.dividedBy(4));
+		renew("long~");
+		assertThat(inspect().fencingToken()).isGreaterThanOrEqualTo(token);
+	}
+
+	@Test
 	void exclusiveHolderExcludesSharedOnes() {
 		acquire("w");
 		assertThat(ask("r~")).isInstanceOf(Busy.class);

@@ -2,8 +2,11 @@ package io.distributedlock.memory;
 
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 
+import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
+import io.distributedlock.store.LockState;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.Test;
 
@@ -11,7 +14,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 class MemoryLockStoreTests {
 
-	private final MemoryLockStore store = new MemoryLockStore();
+	private final AtomicLong now = new AtomicLong();
+
+	private final MemoryLockStore store = new MemoryLockStore(this.now::get);
 
 	@Test
 	void storeRemembersOnlyALimitedNumberOfUnusedLocks() {
@@ -25,6 +30,33 @@ class MemoryLockStoreTests {
 			.asInstanceOf(InstanceOfAssertFactories.LIST)
 			.flatExtracting((part) -> ((Map<?, ?>) part).keySet())
 			.hasSizeLessThanOrEqualTo(1024);
+	}
+
+	@Test
+	void sharedLockIsNotForgottenWhenOneOfItsLeasesHasEnded() {
+		outliveOneOfTwoReaders();
+		for (int i = 0; i < 2000; i++) {
+			this.store.inspect("looked at " + i);
+		}
+		assertThat(ask("writer", 30)).isInstanceOf(AcquireReply.Busy.class);
+	}
+
+	@Test
+	void sharedLockIsListedWhenOneOfItsLeasesHasEnded() {
+		outliveOneOfTwoReaders();
+		assertThat(this.store.scan(null, 10).toCompletableFuture().join().locks()).extracting(LockState::key)
+			.containsExactly("k");
+	}
+
+	private void outliveOneOfTwoReaders() {
+		ask("long~", 30);
+		ask("short~", 1);
+		this.now.addAndGet(Duration.ofSeconds(2).toNanos());
+	}
+
+	private AcquireReply ask(String name, int seconds) {
+		LeaseRequest request = new LeaseRequest("k", "shop@host/1:random#" + name, Duration.ofSeconds(seconds));
+		return this.store.acquire(request, false).toCompletableFuture().join();
 	}
 
 }
