@@ -53,17 +53,26 @@ local function write_anyway(holders)
   call('ZREM', holders, '')
 end
 
+-- The owner that this script has just put in the place of another one in the string, and its time to live
+local newest, newest_ttl
+
 -- Makes an owner one of the holders. If it is one already, its lease is never shortened. Needs the owner in the string, and returns
 -- the one that is there afterwards.
 local function hold(lock, holders, last, owner, ttl)
-  local left = last and call('PTTL', lock) or 0
+  local left = last and (last == newest and newest_ttl or call('PTTL', lock)) or 0
   ttl = tonumber(ttl)
   if not last or last == owner then
     call('SET', lock, owner, 'PX', math.max(left, ttl))
+    newest = nil
   elseif ttl >= left then
+    if last ~= newest then
+      -- Ask for the time again, after PTTL. Otherwise this lease would lose the time for which the script has run or stood still
+      started = nil
+    end
     add(holders, last, left)
     call('ZREM', holders, owner)
     call('SET', lock, owner, 'PX', ttl)
+    newest, newest_ttl = owner, ttl
   else
     add(holders, owner, ttl)
     owner = last
@@ -78,6 +87,7 @@ local function leave(lock, queue, holders, owner)
   local last, shared = look(lock, queue)
   local held = last == owner or shared and is_in(holders, owner)
   if last == owner then
+    newest = nil
     local following = shared and call('ZRANGE', holders, '-1', '-1', 'WITHSCORES') or {}
     local left = following[1] and following[2] - millis() or 0
     if left > 0 then

@@ -1,5 +1,7 @@
 package io.distributedlock.redis;
 
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -38,6 +40,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.core.io.ClassPathResource;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -262,6 +265,21 @@ class SharedLocksIntegrationTests {
 			assertThat(this.store.acquire(brief, false).toCompletableFuture().join()).isInstanceOf(Granted.class);
 		}
 		assertThat((Long) this.redis.cli("ZCARD", KEY + ":holders")).isLessThan(100);
+	}
+
+	@Test
+	void leaseIsNotShortenedWhenRedisStandsStillInAScript() throws IOException {
+		StringBuilder script = new StringBuilder("local channels, fence_ttl, tokens = 'grants:', '200', 64\n");
+		for (String name : List.of("token", "hand-over", "acquire", "limit", "share")) {
+			script.append(new ClassPathResource(name + ".lua", getClass()).getContentAsString(StandardCharsets.UTF_8));
+		}
+		script.append("now() for _ = 1, 5e6 do end share(KEYS[1], KEYS[2], KEYS[3], KEYS[4], ARGV[1], '60000', 'try')");
+		long end = System.currentTimeMillis() + LONG.toMillis();
+		this.redis.cli("SET", KEY, owner("a~2"), "PXAT", Long.toString(end));
+		this.redis.cli("EVAL", script.toString(), "4", KEY, KEY + ":fence", KEY + ":queue", KEY + ":holders",
+				owner("b~2"));
+		assertThat(Double.parseDouble(String.valueOf(this.redis.cli("ZSCORE", KEY + ":holders", owner("a~2")))))
+			.isGreaterThanOrEqualTo(end - 1.0);
 	}
 
 	@Test
