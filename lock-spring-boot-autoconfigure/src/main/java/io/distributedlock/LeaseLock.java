@@ -18,7 +18,8 @@ import org.springframework.util.Assert;
  * Applications call {@link LockOperations#asLock(LockSpec)}.
  * <p>
  * The leases are stored with their thread, not in this object. So two objects for the
- * same key are equal, and one may unlock the lock that the other has locked.
+ * same key, mode and permits are equal, and one may unlock the lock that the other has
+ * locked.
  *
  * @since 1.0
  */
@@ -204,7 +205,8 @@ public class LeaseLock implements Lock {
 
 	@Override
 	public final boolean equals(@Nullable Object other) {
-		return other instanceof LeaseLock that && this.locks == that.locks && this.spec.key().equals(that.spec.key());
+		return other instanceof LeaseLock that && this.locks == that.locks && this.spec.key().equals(that.spec.key())
+				&& this.spec.permits() == that.spec.permits();
 	}
 
 	@Override

@@ -161,7 +161,7 @@ public interface LockOperations {
 	 * Return a lock of the JDK, for code that expects one. It has no conditions.
 	 * @param spec the lock and its settings. Its wait time has no effect, as each method
 	 * of the lock has its own
-	 * @return the lock, which equals all others for this key
+	 * @return the lock, which equals all others with this key, mode and permits
 	 */
 	default Lock asLock(LockSpec spec) {
 		return new LeaseLock(this, spec);

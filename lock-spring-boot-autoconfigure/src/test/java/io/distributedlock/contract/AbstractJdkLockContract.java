@@ -65,6 +65,18 @@ abstract class AbstractJdkLockContract extends AbstractTwoInstances {
 	}
 
 	@Test
+	void readerIsNotUnlockedByAWriter() {
+		Lock reader = this.here.asLock(this.spec.withMode(LockMode.SHARED));
+		Lock writer = this.here.asLock(this.spec);
+		writer.lock();
+		reader.lock();
+		writer.unlock();
+		assertThatExceptionOfType(IllegalMonitorStateException.class).isThrownBy(writer::unlock);
+		reader.unlock();
+		assertThat(reader).isNotEqualTo(writer);
+	}
+
+	@Test
 	void tryLockFailsInsideOfALockThatIsNotReentrant() {
 		Lock lock = this.here.asLock(this.spec.withReentrant(false));
 		lock.lock();
