@@ -1,5 +1,6 @@
 package io.distributedlock.test;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -26,6 +27,8 @@ final class TestLockStore implements LockStore {
 
 	private volatile boolean outage;
 
+	private volatile @Nullable StoreListener listener;
+
 	/**
 	 * Return the locks, unaffected by an outage.
 	 */
@@ -35,6 +38,17 @@ final class TestLockStore implements LockStore {
 
 	void setOutage(boolean outage) {
 		this.outage = outage;
+	}
+
+	/**
+	 * End the lease of one holder, and tell the application.
+	 */
+	void revoke(String key, String owner) {
+		this.locks.release(new LeaseRequest(key, owner, Duration.ZERO));
+		StoreListener application = this.listener;
+		if (application != null) {
+			application.revoked(owner);
+		}
 	}
 
 	private <T> CompletionStage<T> ask(Supplier<CompletionStage<T>> operation) {
@@ -99,6 +113,7 @@ final class TestLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<Void> start(String instance, StoreListener listener) {
+		this.listener = listener;
 		return this.locks.start(instance, listener);
 	}
 

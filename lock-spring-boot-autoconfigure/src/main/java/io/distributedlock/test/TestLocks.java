@@ -1,6 +1,7 @@
 package io.distributedlock.test;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -133,7 +134,8 @@ public final class TestLocks implements AutoCloseable {
 
 	/**
 	 * Take a lock away from the application, as if its lease had ended because it could
-	 * not be renewed. The lease of the holder is lost when this returns.
+	 * not be renewed. The lease of the holder is lost when this returns. Other
+	 * applications that share the lock keep it.
 	 * @param key the whole key of the lock
 	 * @throws IllegalStateException if the application does not hold the lock
 	 */
@@ -142,7 +144,14 @@ public final class TestLocks implements AutoCloseable {
 		Assert.state(state.holder() != null
 				&& !(this.others.containsKey(state.holder()) && this.others.keySet().containsAll(state.others())),
 				() -> "Lock '%s' is not held by the application, so it cannot lose it".formatted(key));
-		join(this.store.locks().forceRelease(key));
+		List<String> holders = new ArrayList<>(state.others());
+		holders.add(state.holder());
+		if (holders.removeAll(this.others.keySet())) {
+			holders.forEach((owner) -> this.store.revoke(key, owner));
+		}
+		else {
+			join(this.store.locks().forceRelease(key));
+		}
 	}
 
 	/**

@@ -51,7 +51,7 @@ class TestLocksTests {
 	}
 
 	@Test
-	void permitsCanBeTakenElsewhere() {
+	void permitsCanBeTakenElsewhereAndStayThereWhenTheApplicationLosesItsOwn() {
 		LockSpec two = ONCE.withPermits(2);
 		this.locks.holdElsewhere(two);
 		LockLease lease = this.operations.acquire(two);
@@ -59,7 +59,6 @@ class TestLocksTests {
 		this.locks.lose("k");
 		assertThat(lease.isHeld()).isFalse();
 		lease.close();
-		this.locks.holdElsewhere(two);
 		this.locks.holdElsewhere(two);
 		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> this.operations.acquire(two));
 	}
