@@ -182,7 +182,7 @@ final class LockAnnotationParser {
 			throw reader.invalid("Its mode is SHARED, which has no limit, but it has permits.",
 					"Remove the mode for a limited number of callers, or the permits for any number of readers.", null);
 		}
-		int chosen = LockOverride.choose(this.overrides.permits(spec.name()), permits);
+		int chosen = this.overrides.permits(spec.name(), permits);
 		this.limits.checkPermits(chosen, reader);
 		return spec.withPermits(chosen);
 	}

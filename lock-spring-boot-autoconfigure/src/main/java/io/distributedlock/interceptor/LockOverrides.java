@@ -5,11 +5,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of the configuration for locks by their names, and the names of all locks.
@@ -28,6 +28,10 @@ final class LockOverrides {
 	private final Set<String> used = new ConcurrentSkipListSet<>();
 
 	private final Set<String> withPermits = new ConcurrentSkipListSet<>();
+
+	private final Map<String, Integer> firstPermits = new ConcurrentHashMap<>();
+
+	private final Set<String> withDifferentPermits = new ConcurrentSkipListSet<>();
 
 	LockOverrides(Map<String, LockOverride> byName) {
 		this.byName = new TreeMap<>(byName);
@@ -57,14 +61,23 @@ final class LockOverrides {
 	/**
 	 * Return the number of permits of the configuration for a lock whose annotation has
 	 * permits. Other locks of that name ignore it, as a number must not let several
-	 * callers into a method that was written for one.
+	 * callers into a method that was written for one. Different numbers for one name log
+	 * a warning.
 	 * @param lockName the name of the lock
-	 * @return the number, or null if there is none
+	 * @param annotated the number of the annotation
+	 * @return the number of the configuration, or else that of the annotation
 	 */
-	@Nullable Integer permits(String lockName) {
+	int permits(String lockName, int annotated) {
 		String name = nameOf(lockName);
 		this.withPermits.add(name);
-		return this.byName.getOrDefault(name, LockOverride.NONE).permits();
+		int permits = LockOverride.choose(this.byName.getOrDefault(name, LockOverride.NONE).permits(), annotated);
+		int first = this.firstPermits.computeIfAbsent(lockName, (key) -> permits);
+		if (first != permits && this.withDifferentPermits.add(lockName)) {
+			logger
+				.warn("Lock '%s' has %d permits in one annotation, but %d in another. Each caller uses its own number."
+					.formatted(lockName, first, permits));
+		}
+		return permits;
 	}
 
 	private String nameOf(String lockName) {

@@ -61,8 +61,8 @@ class LockAnnotationParserTests {
 
 	private boolean lenient;
 
-	private final Map<String, String> properties = Map.of("lock.name", "orders", "lock.ttl", "20s", "lock.wait",
-			"1m30s", "lock.renew", "true", "lock.empty", "");
+	private Map<String, String> properties = Map.of("lock.name", "orders", "lock.ttl", "20s", "lock.wait", "1m30s",
+			"lock.renew", "true", "lock.empty", "");
 
 	@Test
 	void resolvesPlaceholders() {
@@ -448,6 +448,27 @@ class LockAnnotationParserTests {
 		assertThat(spec(FivePermits.class).permits()).isEqualTo(7);
 		assertThat(spec(LongTtl.class).permits()).isEqualTo(1);
 		assertThat(spec(Readers.class).permits()).isEqualTo(Integer.MAX_VALUE);
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void annotationsWithDifferentPermitsForOneNameAreReported(CapturedOutput output) {
+		this.overrides = Map.of("supplier", override("permits", "7"));
+		List.of(FivePermits.class, ConfiguredPermits.class).forEach(source(true)::hasLocks);
+		assertThat(output).doesNotContain("permits in one");
+		this.overrides = Map.of();
+		List.of(FivePermits.class, ConfiguredPermits.class).forEach(source(true)::hasLocks);
+		assertThat(output).containsOnlyOnce("Lock 'supplier' has 5 permits in one annotation, but 1 in another");
+	}
+
+	@Test
+	void permitsOfPropertiesAreRefusedOnAQuorum() {
+		this.maxTtl = Duration.ofSeconds(60);
+		this.overrides = Map.of("supplier", override("permits", "2"));
+		assertThatDefinitionIsRefused(ConfiguredPermits.class).withMessageContaining("It has 2 permits");
+		this.overrides = Map.of();
+		this.properties = Map.of("supplier.permits", "3");
+		assertThatDefinitionIsRefused(ConfiguredPermits.class).withMessageContaining("It has 3 permits");
 	}
 
 	@Test
@@ -1021,6 +1042,14 @@ class LockAnnotationParserTests {
 	static class FivePermits {
 
 		@DistributedLock(name = "supplier", permits = "5")
+		void run() {
+		}
+
+	}
+
+	static class ConfiguredPermits {
+
+		@DistributedLock(name = "supplier", permits = "${supplier.permits:1}")
 		void run() {
 		}
 
