@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractSharedLockStoreContract;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.testsupport.InstalledRedis;
 import io.distributedlock.testsupport.RedisServerProcess;
@@ -36,6 +37,16 @@ class InstalledRedisContractIntegrationTests {
 
 	@Nested
 	class Store extends AbstractLockStoreContract {
+
+		@Override
+		protected LockStore createStore() {
+			return stores.store(TestStores.standalone(redis));
+		}
+
+	}
+
+	@Nested
+	class SharedStore extends AbstractSharedLockStoreContract {
 
 		@Override
 		protected LockStore createStore() {

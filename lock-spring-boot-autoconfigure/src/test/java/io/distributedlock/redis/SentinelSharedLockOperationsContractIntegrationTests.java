@@ -1,0 +1,23 @@
+package io.distributedlock.redis;
+
+import io.distributedlock.contract.AbstractSharedLockOperationsContract;
+import io.distributedlock.store.LockStore;
+import io.distributedlock.testsupport.RedisSentinelProcess;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+
+@Tag("full")
+class SentinelSharedLockOperationsContractIntegrationTests extends AbstractSharedLockOperationsContract {
+
+	@AutoClose
+	private final TestStores stores = new TestStores();
+
+	@AutoClose
+	private final RedisSentinelProcess redis = RedisSentinelProcess.start(1);
+
+	@Override
+	protected LockStore createStore() {
+		return this.stores.store(TestStores.sentinel(this.redis));
+	}
+
+}
