@@ -22,7 +22,7 @@ final class CampaignReport {
 		report.table("Fault", "times", result.faults());
 		report.table("Call and outcome", "times", result.outcomes());
 		report.list("Violations", verdict.violations());
-		report.list("Two holders while a server had forgotten locks", verdict.expected());
+		report.list("Too many holders while a server had forgotten locks", verdict.expected());
 		Files.writeString(file, report.text);
 	}
 
@@ -39,11 +39,12 @@ final class CampaignReport {
 		row("time with faults", settings.faultTime());
 		row("faults", result.faults().values().stream().mapToInt(Integer::intValue).sum());
 		row("holds", history.holds().size());
+		row("holds of a permit", history.holds().stream().filter((hold) -> hold.shared() && !hold.reads()).count());
 		row("leases lost while held, all told to the holder", history.losses().size());
 		row("violations", verdict.violations().size());
 		row("times in which a server may have forgotten locks",
 				"%d, %s in all".formatted(result.windows().size(), windows));
-		row("two holders at a time within these", verdict.expected().size());
+		row("too many holders at a time within these", verdict.expected().size());
 		row("calls that took longer than promised", "%d of %d".formatted(excesses.size(), history.waits().size()));
 		row("the longest of them, by", excesses.isEmpty() ? "-" : excesses.get(excesses.size() - 1));
 		row("script calls for each attempt and copy without faults",

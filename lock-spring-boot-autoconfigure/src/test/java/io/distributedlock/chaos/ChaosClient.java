@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
@@ -41,6 +42,11 @@ public final class ChaosClient {
 	 * The number of locks for which all clients compete.
 	 */
 	static final int HOT_KEYS = 3;
+
+	/**
+	 * One more such lock, which has permits. It is not used on a quorum.
+	 */
+	static final String PERMITS_KEY = "permits";
 
 	private static final Duration PROBE_TIME = Duration.ofSeconds(30);
 
@@ -75,6 +81,7 @@ public final class ChaosClient {
 			.run()
 			.getBean(LockTemplate.class);
 		ChaosClient client = new ChaosClient(locks, new HistoryWriter(Path.of(arguments[1])));
+		boolean quorum = Stream.of(properties).anyMatch((property) -> property.startsWith("distributed-lock.redlock."));
 		client.watchForStalls();
 		System.out.println("ready");
 		Scanner in = new Scanner(System.in);
@@ -88,7 +95,7 @@ public final class ChaosClient {
 				case "probe" -> client.probe();
 				case "release" -> client.release();
 				case "start" ->
-					client.start(arguments[0], Long.parseLong(arguments[2]), Integer.parseInt(arguments[3]));
+					client.start(arguments[0], Long.parseLong(arguments[2]), Integer.parseInt(arguments[3]), !quorum);
 				case "stop" -> client.stop();
 				default -> throw new IllegalArgumentException("Unknown command");
 			}
@@ -104,6 +111,7 @@ public final class ChaosClient {
 			LockLease lease = this.locks.acquire(LockSpec.of(hotKey(i)).withWaitTime(PROBE_TIME));
 			lease.close();
 		});
+		this.locks.acquire(LockSpec.of(PERMITS_KEY).withWaitTime(PROBE_TIME)).close();
 		System.out.println("probed");
 	}
 
@@ -111,9 +119,9 @@ public final class ChaosClient {
 		return "hot-" + number;
 	}
 
-	private void start(String name, long seed, int threads) {
+	private void start(String name, long seed, int threads, boolean withPermits) {
 		for (int i = 0; i < threads; i++) {
-			ChaosWorker worker = new ChaosWorker(this.locks, this.history, name, i, seed);
+			ChaosWorker worker = new ChaosWorker(this.locks, this.history, name, i, seed, withPermits);
 			worker.start();
 			this.workers.add(worker);
 		}

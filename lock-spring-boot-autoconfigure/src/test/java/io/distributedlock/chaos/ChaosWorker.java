@@ -45,6 +45,8 @@ final class ChaosWorker extends Thread {
 
 	private static final long NOTE = Duration.ofMillis(20).toNanos();
 
+	private static final int PERMITS = 2;
+
 	private final LockOperations locks;
 
 	private final HistoryWriter history;
@@ -53,17 +55,21 @@ final class ChaosWorker extends Thread {
 
 	private final Random random;
 
+	private final boolean withPermits;
+
 	private volatile boolean over;
 
 	private int rounds;
 
-	ChaosWorker(LockOperations locks, HistoryWriter history, String client, int number, long seed) {
+	ChaosWorker(LockOperations locks, HistoryWriter history, String client, int number, long seed,
+			boolean withPermits) {
 		super("worker-" + number);
 		setDaemon(true);
 		this.locks = locks;
 		this.history = history;
 		this.ownKey = "own-%s-%d-".formatted(client, number);
 		this.random = new Random(seed + number);
+		this.withPermits = withPermits;
 	}
 
 	/**
@@ -99,18 +105,22 @@ final class ChaosWorker extends Thread {
 		boolean own = this.random.nextInt(3) == 0;
 		boolean renew = this.random.nextInt(4) > 0;
 		Duration waitTime = Duration.ofMillis((this.random.nextInt(5) > 0) ? this.random.nextInt(600) : 0);
-		LockSpec spec = LockSpec
-			.of(own ? this.ownKey + this.rounds++ : ChaosClient.hotKey(this.random.nextInt(ChaosClient.HOT_KEYS)))
-			.withRenew(renew)
-			.withFair(this.random.nextInt(4) == 0)
-			.withMode((this.random.nextInt(3) == 0) ? LockMode.SHARED : LockMode.EXCLUSIVE)
-			.withWaitTime(waitTime);
+		LockSpec spec = chooseLock(own).withRenew(renew).withFair(this.random.nextInt(4) == 0).withWaitTime(waitTime);
 		long asked = System.nanoTime();
 		Outcome outcome = (this.random.nextInt(6) > 0) ? acquire(spec) : acquireAsync(spec);
 		this.history.wait("acquire-" + outcome.name(), asked, System.nanoTime(), waitTime.plus(PUNCTUALITY));
 		if (outcome.lease() != null) {
-			hold(outcome.lease(), asked, time(own, renew), spec.permits() > 1);
+			hold(outcome.lease(), asked, time(own, renew), spec.permits());
 		}
+	}
+
+	private LockSpec chooseLock(boolean own) {
+		if (!own && this.withPermits && this.random.nextInt(3) == 0) {
+			return LockSpec.of(ChaosClient.PERMITS_KEY).withPermits((this.random.nextInt(10) > 0) ? PERMITS : 1);
+		}
+		return LockSpec
+			.of(own ? this.ownKey + this.rounds++ : ChaosClient.hotKey(this.random.nextInt(ChaosClient.HOT_KEYS)))
+			.withMode((this.random.nextInt(3) == 0) ? LockMode.SHARED : LockMode.EXCLUSIVE);
 	}
 
 	private Outcome acquire(LockSpec spec) {
@@ -166,20 +176,20 @@ final class ChaosWorker extends Thread {
 	 * Hold a lock and check it repeatedly. If the answer is yes, the lock was held at the
 	 * moment before the question, even if this JVM was suspended meanwhile.
 	 */
-	private void hold(LockLease lease, long asked, Duration time, boolean shared) throws InterruptedException {
+	private void hold(LockLease lease, long asked, Duration time, int permits) throws InterruptedException {
 		long id = ids.incrementAndGet();
 		CountDownLatch told = new CountDownLatch(1);
 		lease.onLost((lost) -> told.countDown());
 		long from = System.nanoTime();
 		boolean held = lease.isHeld();
 		if (held) {
-			this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, from, shared);
+			this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, from, permits);
 		}
 		long noted = from;
 		long to = from;
 		while (held && to - from < time.toNanos()) {
 			if (to - noted > NOTE) {
-				this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, to, shared);
+				this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, to, permits);
 				noted = to;
 			}
 			LockSupport.parkNanos(Math.min(LOOK, time.toNanos() - (to - from)));
@@ -188,7 +198,7 @@ final class ChaosWorker extends Thread {
 			to = held ? look : to;
 		}
 		if (to - from > 0) {
-			this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, to, shared);
+			this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, to, permits);
 		}
 		if (!held) {
 			long known = System.nanoTime();

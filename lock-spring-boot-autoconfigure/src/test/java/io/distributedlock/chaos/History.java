@@ -38,7 +38,7 @@ final class History {
 	private void add(String client, String[] line) {
 		switch (line[0]) {
 			case HistoryWriter.HOLD -> add(new Hold(client + "-" + line[1], line[2], Long.parseLong(line[3]),
-					Long.parseLong(line[4]), interval(line, 5), Boolean.parseBoolean(line[7])));
+					Long.parseLong(line[4]), interval(line, 5), Integer.parseInt(line[7])));
 			case HistoryWriter.WAIT ->
 				add(new Wait(client, line[1], interval(line, 2), Duration.ofNanos(Long.parseLong(line[4]))));
 			case HistoryWriter.STALL -> add(new Stall(client, interval(line, 1)));

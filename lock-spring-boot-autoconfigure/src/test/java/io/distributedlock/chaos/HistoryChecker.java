@@ -41,7 +41,8 @@ final class HistoryChecker {
 			overlaps(holds).forEach((overlap) -> (isInAWindow(overlap.time()) ? expected : unexpected).add(overlap));
 			checkTokens(holds, violations);
 		});
-		unexpected.forEach((overlap) -> violations.add("Two holders: " + overlap));
+		unexpected.forEach((overlap) -> violations
+			.add((overlap.isShared() ? "More holders than permits: " : "Two holders: ") + overlap));
 		List<Duration> excesses = excesses(history, violations);
 		history.losses()
 			.stream()
@@ -67,6 +68,16 @@ final class HistoryChecker {
 			current.stream()
 				.filter((other) -> !(other.shared() && hold.shared()))
 				.forEach((other) -> overlaps.add(new Overlap(other, hold)));
+			if (hold.shared()) {
+				// With n permits, there are too many until the nth last of the others
+				// ends
+				current.stream()
+					.filter(Hold::shared)
+					.sorted(Comparator.comparingLong((Hold other) -> other.belief().to()).reversed())
+					.skip(hold.permits() - 1L)
+					.findFirst()
+					.ifPresent((other) -> overlaps.add(new Overlap(other, hold)));
+			}
 			current.add(hold);
 		});
 		return overlaps;
@@ -77,7 +88,7 @@ final class HistoryChecker {
 	 * token, so that a resource that has seen this token refuses the earlier holder. This
 	 * also holds in a window. The exception is a JVM that passes on a lease which the
 	 * server has forgotten: its threads are still the earlier holder, and are refused.
-	 * Tokens of readers may be in any order among themselves.
+	 * Tokens of readers may be in any order among themselves, but not those of permits.
 	 */
 	private void checkTokens(List<Hold> holds, List<String> violations) {
 		Map<Long, Hold> byToken = new HashMap<>();
@@ -87,7 +98,7 @@ final class HistoryChecker {
 		Hold highestExclusive = null;
 		for (Hold hold : holds.stream().sorted(Comparator.comparingLong(Hold::asked)).toList()) {
 			Hold twin = byToken.put(hold.token(), hold);
-			if (twin != null && !(twin.shared() && hold.shared())) {
+			if (twin != null && !(twin.reads() && hold.reads())) {
 				violations.add("One token for two holds: %s and %s".formatted(twin, hold));
 			}
 			while (!begun.isEmpty() && begun.element().belief().from() < hold.asked()) {
@@ -95,7 +106,7 @@ final class HistoryChecker {
 				highestOfAll = higher(highestOfAll, before);
 				highestExclusive = before.shared() ? highestExclusive : higher(highestExclusive, before);
 			}
-			Hold highest = hold.shared() ? highestExclusive : highestOfAll;
+			Hold highest = hold.reads() ? highestExclusive : highestOfAll;
 			if (highest != null && highest.token() >= hold.token() && !isPassedOn(hold, highest, holds)) {
 				violations.add("Token does not rise: %s was asked for after %s".formatted(hold, highest));
 			}

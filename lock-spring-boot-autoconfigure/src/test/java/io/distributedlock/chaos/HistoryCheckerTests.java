@@ -154,15 +154,15 @@ class HistoryCheckerTests {
 	void historyReadsTheRecordsOfClients(@TempDir Path directory) throws Exception {
 		Path file = directory.resolve("a.txt");
 		HistoryWriter writer = new HistoryWriter(file);
-		writer.hold(1, "k", 7, 3, 10, 10, true);
-		writer.hold(1, "k", 7, 3, 10, 20, true);
+		writer.hold(1, "k", 7, 3, 10, 10, 2);
+		writer.hold(1, "k", 7, 3, 10, 20, 2);
 		writer.wait("acquire", 3, 10, Duration.ofNanos(50));
 		writer.stall(1, 2);
 		writer.loss(1, false, 1);
 		writer.error(new IllegalStateException("one\ntwo"));
 		Files.writeString(file, Files.readString(file) + "hold 2 k 8 3 1");
 		this.history.read("a", file);
-		assertThat(this.history.holds()).containsExactly(new Hold("a-1", "k", 7, 3, new Interval(10, 20), true));
+		assertThat(this.history.holds()).containsExactly(new Hold("a-1", "k", 7, 3, new Interval(10, 20), 2));
 		assertThat(this.history.waits())
 			.containsExactly(new Wait("a", "acquire", new Interval(3, 10), Duration.ofNanos(50)));
 		assertThat(this.history.stalls()).containsExactly(new Stall("a", new Interval(1, 2)));
@@ -189,8 +189,47 @@ class HistoryCheckerTests {
 			.allSatisfy((violation) -> assertThat(violation).startsWith("Token does not rise: "));
 	}
 
+	@Test
+	void moreHoldersThanPermitsAreFound() {
+		takeOneOfTwoPermits("a", 1, 10, 100);
+		takeOneOfTwoPermits("b", 2, 20, 30);
+		takeOneOfTwoPermits("c", 3, 30, 50);
+		assertThat(check().violations()).isEmpty();
+		takeOneOfTwoPermits("d", 4, 49, 60);
+		assertThat(check().violations()).singleElement().asString().startsWith("More holders than permits: k: c ");
+	}
+
+	@Test
+	void moreHoldersThanPermitsAreExpectedOnlyWithinAWindow() {
+		takeOneOfTwoPermits("a", 1, 10, 40);
+		takeOneOfTwoPermits("b", 2, 20, 100);
+		takeOneOfTwoPermits("c", 3, 30, 100);
+		assertThat(check(new Interval(30, 40)).violations()).isEmpty();
+		assertThat(check(new Interval(30, 40)).expected()).hasSize(1);
+		assertThat(check(new Interval(30, 39)).violations()).hasSize(1);
+		assertThat(check(new Interval(31, 40)).violations()).hasSize(1);
+	}
+
+	@Test
+	void holderOfAPermitBesideAnExclusiveOneIsFound() {
+		hold("w", 1, 0, 10, 30);
+		takeOneOfTwoPermits("a", 2, 20, 40);
+		assertThat(check().violations()).singleElement().asString().startsWith("Two holders: k: w ");
+	}
+
+	@Test
+	void tokenOfAPermitThatDoesNotRiseIsFound() {
+		takeOneOfTwoPermits("a", 2, 10, 30);
+		takeOneOfTwoPermits("b", 1, 20, 40);
+		assertThat(check().violations()).singleElement().asString().startsWith("Token does not rise: b ");
+	}
+
+	private void takeOneOfTwoPermits(String id, long token, long from, long to) {
+		this.history.add(new Hold(id, "k", token, from, new Interval(from, to), 2));
+	}
+
 	private void share(String id, long token, long asked, long from, long to) {
-		this.history.add(new Hold(id, "k", token, asked, new Interval(from, to), true));
+		this.history.add(new Hold(id, "k", token, asked, new Interval(from, to), Integer.MAX_VALUE));
 	}
 
 	private void hold(String id, long token, long asked, long from, long to) {

@@ -30,8 +30,8 @@ final class HistoryWriter {
 		this.out = Files.newOutputStream(file);
 	}
 
-	void hold(long id, String key, long token, long asked, long from, long to, boolean shared) {
-		write("%s %d %s %d %d %d %d %s".formatted(HOLD, id, key, token, asked, from, to, shared));
+	void hold(long id, String key, long token, long asked, long from, long to, int permits) {
+		write("%s %d %s %d %d %d %d %d".formatted(HOLD, id, key, token, asked, from, to, permits));
 	}
 
 	void wait(String what, long from, long to, Duration bound) {

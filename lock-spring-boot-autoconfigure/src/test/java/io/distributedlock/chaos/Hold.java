@@ -12,15 +12,23 @@ import io.distributedlock.store.LockStore;
  * @param asked when the attempt to acquire the lock began
  * @param belief the time in which the caller certainly believed to hold the lock: from
  * the first to the last moment before a successful check of the lease
- * @param shared whether other callers may share the lock
+ * @param permits how many callers may hold the lock at a time
  */
-record Hold(String id, String key, long token, long asked, Interval belief, boolean shared) {
+record Hold(String id, String key, long token, long asked, Interval belief, int permits) {
 
 	/**
 	 * Create an exclusive hold.
 	 */
 	Hold(String id, String key, long token, long asked, Interval belief) {
-		this(id, key, token, asked, belief, false);
+		this(id, key, token, asked, belief, 1);
+	}
+
+	boolean reads() {
+		return this.permits == Integer.MAX_VALUE;
+	}
+
+	boolean shared() {
+		return this.permits > 1;
 	}
 
 	/**
@@ -28,7 +36,7 @@ record Hold(String id, String key, long token, long asked, Interval belief, bool
 	 */
 	Hold until(Hold later) {
 		return new Hold(this.id, this.key, this.token, this.asked,
-				new Interval(this.belief.from(), later.belief().to()), this.shared);
+				new Interval(this.belief.from(), later.belief().to()), this.permits);
 	}
 
 	/**

@@ -1,12 +1,17 @@
 package io.distributedlock.chaos;
 
 /**
- * Two callers that believed to hold the same lock at the same time.
+ * Two callers that believed to hold the same lock at the same time, although it was
+ * exclusive, or others had the rest of its permits.
  *
  * @param first the caller that began first
  * @param second the caller that began later
  */
 record Overlap(Hold first, Hold second) {
+
+	boolean isShared() {
+		return this.first.shared() && this.second.shared();
+	}
 
 	Interval time() {
 		return new Interval(this.second.belief().from(),
