@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The hold of a lock by a subscription, or by a {@link LockScope}. Inner subscriptions
  * enter the lock again, one after the other. They may run at the same time, so the lock
- * protects them from each other, too. A shared lock is entered by several at a time, and
- * they may get further permits.
+ * protects them from each other, too. Only readers enter together. Subscriptions that
+ * want a permit may also get one of their own.
  * <p>
  * Holds form a tree. A hold ends when its subscription has left it and all inner holds
  * have ended. The outermost hold releases the lock.
@@ -39,7 +39,7 @@ final class ReactiveHold {
 	/**
 	 * Acquisitions of inner subscriptions, in the order of their arrival.
 	 */
-	private final Deque<CompletableFuture<LockLease>> waiting = new ArrayDeque<>();
+	private final Deque<Waiting> waiting = new ArrayDeque<>();
 
 	/**
 	 * Null until the first subscription of a scope has acquired the lock.
@@ -50,6 +50,8 @@ final class ReactiveHold {
 	 * The number of inner holds.
 	 */
 	private int inner;
+
+	private boolean innerAreReaders;
 
 	private boolean left;
 
@@ -120,8 +122,8 @@ final class ReactiveHold {
 			ended = this.ended;
 			if (!ended) {
 				checkReentrant(spec);
-				if (this.lease != null && mayEnter(this.lease)) {
-					this.inner++;
+				if (this.lease != null && (this.inner == 0 || (mayEnter(spec) && onlyReadersWait()))) {
+					addInner(spec);
 					free = this.lease.lease();
 				}
 			}
@@ -133,20 +135,33 @@ final class ReactiveHold {
 			return this.outer.acquire(operations, spec);
 		}
 		CompletableFuture<LockLease> acquisition = operations.acquireAsync(spec);
-		queueUp(acquisition);
+		queueUp(acquisition, spec);
 		return acquisition;
 	}
 
-	/**
-	 * Return whether a subscription may use the lease now. Any number may do so at the
-	 * same time if any number of other callers may hold the lock, too.
-	 */
-	private boolean mayEnter(RootLease current) {
-		return this.inner == 0 || current.permits() == Integer.MAX_VALUE;
+	private boolean mayEnter(LockSpec next) {
+		// A writer that finds a shared lease must not wait: enter() refuses it
+		boolean shared = this.lease != null && this.lease.permits() == Integer.MAX_VALUE;
+		return this.inner == 0 || shared || (this.innerAreReaders && isReader(next));
+	}
+
+	private boolean onlyReadersWait() {
+		return this.waiting.stream().allMatch((each) -> isReader(each.spec()));
+	}
+
+	private void addInner(LockSpec entering) {
+		this.inner++;
+		this.innerAreReaders = isReader(entering);
+	}
+
+	private static boolean isReader(LockSpec spec) {
+		return spec.permits() == Integer.MAX_VALUE;
 	}
 
 	private void checkReentrant(LockSpec inner) {
-		if (this.lease != null && inner.permits() < this.lease.permits()) {
+		// Other readers may run beside this one, even inside an exclusive lease
+		boolean insideReader = this.spec != null && isReader(this.spec);
+		if ((insideReader && !isReader(inner)) || (this.lease != null && inner.permits() < this.lease.permits())) {
 			throw LockAlreadyHeldException.shared(inner.key());
 		}
 		if (this.spec != null && !this.left && !(this.spec.isReentrant() && inner.isReentrant())) {
@@ -154,12 +169,12 @@ final class ReactiveHold {
 		}
 	}
 
-	private void queueUp(CompletableFuture<LockLease> acquisition) {
+	private void queueUp(CompletableFuture<LockLease> acquisition, LockSpec spec) {
 		boolean ended;
 		synchronized (this) {
 			ended = this.ended;
 			if (!ended) {
-				this.waiting.add(acquisition);
+				this.waiting.add(new Waiting(acquisition, spec));
 			}
 		}
 		if (!ended) {
@@ -167,14 +182,14 @@ final class ReactiveHold {
 			passOn(false);
 		}
 		else if (this.outer != null) {
-			this.outer.queueUp(acquisition);
+			this.outer.queueUp(acquisition, spec);
 		}
 	}
 
 	private void forgetWhenDone(CompletionStage<LockLease> acquisition) {
 		acquisition.whenComplete((lease, failure) -> {
 			synchronized (this) {
-				this.waiting.removeIf((each) -> each == acquisition);
+				this.waiting.removeIf((each) -> each.acquisition() == acquisition);
 			}
 		});
 	}
@@ -205,7 +220,7 @@ final class ReactiveHold {
 		synchronized (this) {
 			if (keep && !this.ended && this.lease == null) {
 				this.lease = new RootLease(acquired, spec);
-				this.inner++;
+				addInner(spec);
 			}
 			current = this.ended ? null : this.lease;
 		}
@@ -285,10 +300,11 @@ final class ReactiveHold {
 	private CompletionStage<ReleaseOutcome> passOn(boolean wait) {
 		while (true) {
 			RootLease current;
-			CompletableFuture<LockLease> next;
+			Waiting next;
 			synchronized (this) {
 				current = this.lease;
-				next = (current != null && mayEnter(current)) ? this.waiting.poll() : null;
+				Waiting first = this.waiting.peek();
+				next = (current != null && first != null && mayEnter(first.spec())) ? this.waiting.poll() : null;
 				if (next == null) {
 					if (this.inner > 0 || this.ended || !this.left) {
 						return STILL_HELD;
@@ -296,13 +312,13 @@ final class ReactiveHold {
 					this.ended = true;
 				}
 				else {
-					this.inner++;
+					addInner(next.spec());
 				}
 			}
 			if (current == null || next == null) {
 				return end(current, wait);
 			}
-			if (!next.complete(current.lease())) {
+			if (!next.acquisition().complete(current.lease())) {
 				synchronized (this) {
 					this.inner--;
 				}
@@ -315,6 +331,9 @@ final class ReactiveHold {
 			return this.outer.innerEnded(wait);
 		}
 		return (last != null) ? last.release(wait) : STILL_HELD;
+	}
+
+	private record Waiting(CompletableFuture<LockLease> acquisition, LockSpec spec) {
 	}
 
 }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 
@@ -277,6 +278,33 @@ class ParallelSubscriptionsTests {
 		assertThat(all.collectList().block(TIMEOUT)).isNotEmpty();
 		assertThat(inside).hasValue(10);
 		assertThat(writer.get(0)).succeedsWithin(TIMEOUT).satisfies(LockLease::close);
+		this.instances.awaitFree("1");
+	}
+
+	@Test
+	void readTogetherInsideAWriterButNeverBesideAnInnerWriter() {
+		List<String> begun = new CopyOnWriteArrayList<>();
+		Sinks.One<Object> reading = Sinks.one();
+		Sinks.One<Object> writing = Sinks.one();
+		Mono<Object> reader = this.orders.read("1", reading.asMono().doFirst(() -> begun.add("reader")));
+		Mono<Object> writer = this.orders.pay("1", writing.asMono().doFirst(() -> begun.add("writer")));
+		CompletableFuture<Long> all = this.orders.stream("1", Flux.merge(reader, reader, writer, reader))
+			.count()
+			.toFuture();
+		Awaitility.await().untilAsserted(() -> assertThat(begun).containsExactly("reader", "reader"));
+		reading.tryEmitValue("read");
+		Awaitility.await().untilAsserted(() -> assertThat(begun).containsExactly("reader", "reader", "writer"));
+		writing.tryEmitValue("written");
+		assertThat(all).succeedsWithin(TIMEOUT).isEqualTo(4L);
+		this.instances.awaitFree("1");
+	}
+
+	@Test
+	void cannotWriteInsideAReaderEvenInsideAWriter() {
+		StepVerifier.create(this.orders.pay("1", this.orders.read("1", this.orders.pay("1", this.observed))))
+			.expectError(LockAlreadyHeldException.class)
+			.verify(TIMEOUT);
+		assertThat(this.oracle.entries()).isZero();
 		this.instances.awaitFree("1");
 	}
 
