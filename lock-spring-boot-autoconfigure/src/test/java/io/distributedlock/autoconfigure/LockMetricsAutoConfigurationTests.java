@@ -72,6 +72,22 @@ class LockMetricsAutoConfigurationTests {
 	}
 
 	@Test
+	void eachHolderOfAPermitIsMeasured() {
+		this.contextRunner.run((context) -> {
+			LockOperations locks = context.getBean(LockOperations.class);
+			MeterRegistry meters = context.getBean(MeterRegistry.class);
+			LockSpec two = SPEC.withPermits(2);
+			try (LockLease first = locks.acquireAsync(two).join(); LockLease second = locks.acquireAsync(two).join()) {
+				assertThat(locks.tryAcquire(two)).isEmpty();
+				assertThat(meters.get("distributed.lock.active").tag("name", "orders").gauge().value()).isEqualTo(2);
+			}
+			assertThat(meters.get("distributed.lock.active").tag("name", "orders").gauge().value()).isZero();
+			assertThat(meters.get("distributed.lock.acquire").tag("outcome", "busy").timer().count()).isOne();
+			assertThat(meters.get("distributed.lock.hold").tag("outcome", "released").timer().count()).isEqualTo(2);
+		});
+	}
+
+	@Test
 	void numberOfMetersDoesNotDependOnTheNumberOfKeys() {
 		this.contextRunner.run((context) -> {
 			LockOperations locks = context.getBean(LockOperations.class);

@@ -457,10 +457,10 @@ class LockAnnotationParserTests {
 	@ExtendWith(OutputCaptureExtension.class)
 	void annotationsWithDifferentPermitsForOneNameAreReported(CapturedOutput output) {
 		this.overrides = Map.of("supplier", override("permits", "7"));
-		List.of(FivePermits.class, ConfiguredPermits.class).forEach(source(true)::hasLocks);
+		List.of(FivePermits.class, ConfiguredPermits.class).forEach(methods(true)::hasLocks);
 		assertThat(output).doesNotContain("permits in one");
 		this.overrides = Map.of();
-		List.of(FivePermits.class, ConfiguredPermits.class).forEach(source(true)::hasLocks);
+		List.of(FivePermits.class, ConfiguredPermits.class).forEach(methods(true)::hasLocks);
 		assertThat(output).containsOnlyOnce("Lock 'supplier' has 5 permits in one annotation, but 1 in another");
 	}
 
