@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 import org.jspecify.annotations.Nullable;
@@ -152,15 +153,13 @@ final class LocalQueues {
 	/**
 	 * Stop passing leases on, and take out all waiters, because the engine stops. A later
 	 * caller must check {@link #isClosed()} after it has queued up.
-	 * @return the waiters, to be woken
+	 * @param wake wakes a waiter that was taken out
 	 */
-	List<Waiter> close() {
+	void close(Consumer<Waiter> wake) {
 		this.closed = true;
-		List<Waiter> claimed = new ArrayList<>();
 		for (QueueKey queueKey : waiters().stream().map(Waiter::queueKey).distinct().toList()) {
-			claimed.addAll(takeOut(queueKey, (queue) -> queue.claimAll((waiter) -> true)));
+			takeOut(queueKey, (queue) -> queue.claimAll((waiter) -> true)).forEach(wake);
 		}
-		return claimed;
 	}
 
 	boolean isClosed() {

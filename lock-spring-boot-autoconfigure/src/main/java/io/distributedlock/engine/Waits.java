@@ -233,10 +233,10 @@ final class Waits implements Contenders.Listener {
 		// Only a fair queue asks the store while it has a lease. The grant shows that
 		// this lease is over
 		HeldLease before = queueKey.fair() ? this.queues.lease(queueKey) : null;
-		Waiter first = this.queues.grant(contender);
 		if (before != null) {
 			this.watch.lose(before, LeaseWatch.NOT_THE_HOLDER);
 		}
+		Waiter first = this.queues.grant(contender);
 		if (first == null) {
 			return false;
 		}
@@ -502,7 +502,7 @@ final class Waits implements Contenders.Listener {
 	 * End all waits because the engine stops.
 	 */
 	void close() {
-		this.queues.close().forEach((waiter) -> waiter.fail(new LockClosedException(waiter.key())));
+		this.queues.close((waiter) -> waiter.fail(new LockClosedException(waiter.key())));
 	}
 
 	// The caller learns the outcome

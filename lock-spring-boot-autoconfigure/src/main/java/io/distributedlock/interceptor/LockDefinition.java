@@ -33,20 +33,15 @@ record LockDefinition(String location, LockSpec spec, @Nullable LockKeyExpressio
 	 * @throws InvalidLockKeyException if there is no valid key
 	 */
 	List<LockSpec> specs(MethodInvocation invocation) {
-		LockSpec current = specForThisRun();
-		return (this.key != null) ? this.key.evaluate(invocation, current) : List.of(current);
-	}
-
-	/**
-	 * Shorten the time for which a run that starts late holds its locks.
-	 */
-	private LockSpec specForThisRun() {
+		List<LockSpec> specs = (this.key != null) ? this.key.evaluate(invocation, this.spec) : List.of(this.spec);
 		Duration usual = this.spec.minHold();
 		if (this.runs == null || usual == null) {
-			return this.spec;
+			return specs;
 		}
+		// A late run keeps its locks for less time. A slow key makes it late, too
 		Duration hold = this.runs.holdFromNow();
-		return (hold != null && hold.compareTo(usual) >= 0) ? this.spec : this.spec.withMinHold(hold);
+		return (hold != null && hold.compareTo(usual) >= 0) ? specs
+				: specs.stream().map((each) -> each.withMinHold(hold)).toList();
 	}
 
 	/**
