@@ -206,7 +206,7 @@ final class MemoryLock {
 	/**
 	 * Start the time to live anew, but never shorten it.
 	 */
-	void prolong(LeaseRequest request, long now) {
+	void renew(LeaseRequest request, long now) {
 		long end = now + request.ttl().toNanos();
 		if (end - this.expiresAt > 0) {
 			this.expiresAt = end;

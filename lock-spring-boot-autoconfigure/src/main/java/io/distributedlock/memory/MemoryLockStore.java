@@ -96,7 +96,7 @@ public final class MemoryLockStore implements LockStore {
 			lock.grant(request, nextToken(), now);
 		}
 		if (lock.isHeldBy(request.owner(), now)) {
-			lock.prolong(request, now);
+			lock.renew(request, now);
 			return new AcquireReply.Granted(lock.fencingToken());
 		}
 		if (lock.isOpenTo(request, now)) {
@@ -118,7 +118,7 @@ public final class MemoryLockStore implements LockStore {
 	private static RenewReply renew(MemoryLock lock, LeaseRequest request, long now) {
 		boolean held = lock.isHeldBy(request.owner(), now);
 		if (held) {
-			lock.prolong(request, now);
+			lock.renew(request, now);
 		}
 		return held ? RenewReply.RENEWED : RenewReply.LOST;
 	}

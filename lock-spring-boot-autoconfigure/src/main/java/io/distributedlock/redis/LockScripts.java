@@ -21,12 +21,12 @@ record LockScripts(LuaScript acquire, LuaScript release, LuaScript run, LuaScrip
 	/**
 	 * Renews one lock, and uses no other key.
 	 */
-	static final LuaScript RENEW_ONE = LuaScript.load("touch.lua");
+	static final LuaScript RENEW_ONE = LuaScript.load("renew-one.lua");
 
 	/**
 	 * The same for one of several holders.
 	 */
-	static final LuaScript RENEW_ONE_SHARED = LuaScript.load("limit.lua", "touch-shared.lua");
+	static final LuaScript RENEW_ONE_SHARED = LuaScript.load("limit.lua", "renew-one-shared.lua");
 
 	/**
 	 * Create the scripts of a store.

@@ -57,7 +57,7 @@ import org.springframework.util.Assert;
  */
 public final class RedisLockStore implements LockStore {
 
-	private static final LuaScript RENEW = LuaScript.load("prolong.lua", "renew.lua");
+	private static final LuaScript RENEW = LuaScript.load("lease.lua", "renew.lua");
 
 	private static final LuaScript INSPECT = LuaScript.load("token.lua", "look.lua", "limit.lua", "inspect.lua");
 

@@ -13,8 +13,8 @@ for i = 1, #KEYS / 2 do
   held[i] = 0
   if holds(KEYS[2 * i - 1], ARGV[2 * i - 1]) then
     held[i] = 1
-    prolong(KEYS[2 * i - 1], ARGV[2 * i])
-    prolong(KEYS[2 * i], ARGV[2 * i])
+    renew_key(KEYS[2 * i - 1], ARGV[2 * i])
+    renew_key(KEYS[2 * i], ARGV[2 * i])
   end
 end
 return held

@@ -42,7 +42,7 @@ final class NodeScripts {
 	private static final LuaScript RESTORE = LuaScript.load("token.lua", "look.lua", "redlock/fence.lua",
 			"redlock/restore.lua");
 
-	private static final LuaScript RENEW = withTurns("redlock/readers.lua", "prolong.lua", "redlock/renew.lua");
+	private static final LuaScript RENEW = withTurns("redlock/readers.lua", "lease.lua", "redlock/renew.lua");
 
 	private static final LuaScript INSPECT = LuaScript.load("token.lua", "look.lua", "redlock/fence.lua",
 			"redlock/inspect.lua");

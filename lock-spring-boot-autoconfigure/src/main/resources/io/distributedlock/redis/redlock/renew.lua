@@ -16,13 +16,13 @@ for i, lock in ipairs(KEYS) do
   held[i] = 0
   if holds(lock, owner) or read_on(lock, owner, ttl, token) then
     held[i] = 1
-    prolong(lock, ttl)
+    renew_key(lock, ttl)
     local latest = token ~= '' and fence_of(lock)
     if latest and tonumber(latest) < tonumber(token) then
       -- With the plus sign if there is one: owners may wait
       set_fence(lock, string.match(latest, '^%+?') .. token, math.max(ttl, ARGV[1]))
     else
-      prolong(lock .. ':fence', ttl)
+      renew_key(lock .. ':fence', ttl)
     end
   end
 end

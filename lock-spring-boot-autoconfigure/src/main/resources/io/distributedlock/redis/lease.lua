@@ -1,6 +1,6 @@
 -- Functions that renew.lua and redlock/renew.lua share.
 
-local function prolong(key, ttl)
+local function renew_key(key, ttl)
   if redis.call('PTTL', key) < tonumber(ttl) then
     redis.call('PEXPIRE', key, ttl)
   end

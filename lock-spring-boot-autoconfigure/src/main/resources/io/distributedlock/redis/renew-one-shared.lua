@@ -1,4 +1,4 @@
--- Does what touch.lua does, for one of several holders.
+-- Does what renew-one.lua does, for one of several holders.
 --
 -- KEYS[1]  the lock: string, the token of one of the holders, with a time to live
 -- KEYS[2]  its other holders: sorted set, their owner tokens by the end of their leases, with a time to live
