@@ -153,7 +153,7 @@ public @interface DistributedLock {
 	/**
 	 * Whether callers get the lock in the order of their arrival, across all threads and
 	 * instances. Callers of different instances keep their order to within the few
-	 * milliseconds that a question takes to reach Redis. If false, the threads of one
+	 * milliseconds that a request takes to reach Redis. If false, the threads of one
 	 * instance pass the lock on among themselves for a moment, which is several times
 	 * faster under contention. Callers that share a lock always keep their order.
 	 * @return whether to keep the order

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param application the name of the application
  * @param host the name of its host
  * @param pid the id of its process on that host
- * @param since the time since which that instance has had the lock, by the clock of the
- * reader, or null if it is unknown
+ * @param since when that instance acquired the lock, by the clock of the reader, or null
+ * if it is unknown
  * @since 1.0
  */
 public record LockHolder(String application, String host, long pid, @Nullable Instant since) implements Serializable {

@@ -27,7 +27,7 @@ public interface LockLease extends AutoCloseable {
 	String key();
 
 	/**
-	 * Return the name of the lock site.
+	 * Return the name of the lock.
 	 * @return the name
 	 */
 	String name();

@@ -3,7 +3,7 @@ package io.distributedlock;
 /**
  * What a {@link DistributedLock @DistributedLock} method does when the store of the locks
  * cannot be reached or refuses a command, so that it is unknown whether the lock is free.
- * From the strictest to the most lenient.
+ * The constants are ordered from strictest to most lenient.
  *
  * @since 1.0
  */
@@ -16,8 +16,8 @@ public enum OnStoreFailure {
 	THROW,
 
 	/**
-	 * Do not run the method: return null, or an empty {@code Optional}. Not allowed on a
-	 * method that returns a primitive.
+	 * Do not run the method: return an empty result, as {@link OnContention#SKIP} does.
+	 * Not allowed on a method whose result cannot be empty, such as a primitive.
 	 */
 	SKIP,
 

@@ -8,7 +8,7 @@ package io.distributedlock;
 public enum ReleaseOutcome {
 
 	/**
-	 * The store has freed the lock.
+	 * The store has released the lock, or the lease was passed on to another thread.
 	 */
 	RELEASED,
 

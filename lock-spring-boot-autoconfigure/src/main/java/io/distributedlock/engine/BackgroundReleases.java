@@ -97,7 +97,7 @@ final class BackgroundReleases {
 	}
 
 	/**
-	 * Return whether the store has not confirmed all releases yet.
+	 * Return whether any release is still unconfirmed.
 	 */
 	boolean arePending() {
 		return this.pending.get() > 0;

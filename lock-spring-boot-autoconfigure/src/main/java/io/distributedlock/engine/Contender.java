@@ -67,12 +67,12 @@ final class Contender {
 	private volatile boolean hinted;
 
 	/**
-	 * Whether a question that a message has caused is under way.
+	 * Whether a question triggered by a hint is under way.
 	 */
 	private boolean askingAfterHint;
 
 	/**
-	 * Whether another message has arrived meanwhile.
+	 * Whether another hint has arrived meanwhile.
 	 */
 	private boolean hintedAgain;
 
@@ -269,7 +269,7 @@ final class Contender {
 		if (isClosed()) {
 			return;
 		}
-		// The holder first: a waiter that sees the answer ends with it at once
+		// Set the holder first: a waiter that sees the answer ends with it at once
 		if (answer.busy() != null) {
 			this.latestBusy = answer.orLater(this.latestBusy);
 		}
@@ -277,8 +277,8 @@ final class Contender {
 	}
 
 	/**
-	 * Return whether another owner held the lock at a later question than the one that
-	 * brought this grant.
+	 * Return whether the answer to a later question named another holder, which makes
+	 * this grant outdated.
 	 */
 	boolean isOutdated(Grant grant) {
 		Answer busy = this.latestBusy;
@@ -315,8 +315,8 @@ final class Contender {
 	}
 
 	/**
-	 * Return when the store was last asked. The first question may only be about to be
-	 * asked, by the thread that has created this.
+	 * Return when the store was last asked. The thread that created this contender may
+	 * not have sent the first question yet.
 	 */
 	long askedAt(long now) {
 		return this.asked ? this.askedAt : now;
@@ -398,7 +398,7 @@ final class Contender {
 	}
 
 	/**
-	 * Record the answer to a question that a message has caused.
+	 * Record the answer to a question triggered by a hint.
 	 * @return whether to ask again, as another message has arrived meanwhile
 	 */
 	synchronized boolean hintAnswered() {

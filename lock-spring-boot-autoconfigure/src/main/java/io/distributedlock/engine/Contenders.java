@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Asks the store on behalf of all contenders of this JVM: at once when they start, again
  * in batches at intervals, and for all of them when messages may have been missed.
  * <p>
- * A contender wins only by an answer of the store. A message that it is its turn may be
+ * A contender wins only by an answer of the store. A hint that its turn has come may be
  * lost, late or forged, so it is only a reason to ask at once.
  */
 final class Contenders {

@@ -1,24 +1,24 @@
 package io.distributedlock.engine;
 
 /**
- * How a lock was taken over when it was acquired.
+ * How a lock reached its holder.
  *
  * @since 1.0
  */
 public enum HandOver {
 
 	/**
-	 * Not at all: the lock was free.
+	 * The lock was free.
 	 */
 	NONE,
 
 	/**
-	 * From another thread of this instance, without the store.
+	 * Another thread of this instance passed it on, without the store.
 	 */
 	LOCAL,
 
 	/**
-	 * From any holder, through the queue of the store.
+	 * The store handed it over through its queue, from any holder.
 	 */
 	REMOTE
 

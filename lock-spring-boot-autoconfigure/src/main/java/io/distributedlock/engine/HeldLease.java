@@ -132,8 +132,7 @@ final class HeldLease implements LockHold {
 	private volatile int renewals;
 
 	/**
-	 * The number of gaps of the clock when the store last confirmed the lease because of
-	 * a gap, or zero.
+	 * The clock's gap count when the store last confirmed the lease after a gap, or zero.
 	 */
 	private volatile short confirmedAfterGaps;
 

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * <li>If the lease is still not renewed when its validity ends, it is lost:
  * {@code isHeld()} becomes false, the reactions to the loss run (see
  * {@link io.distributedlock.OnLost}), and others may get the lock. The same happens at
- * once if the store says that the lock has another holder or none.
+ * once if the store says that the lock is free or has another holder.
  * </ul>
  * So a lease survives an outage of the store that is shorter than about two thirds of its
  * time to live.
@@ -166,7 +166,7 @@ final class LeaseWatch {
 	}
 
 	/**
-	 * Warn once of a lock that is held for long: at the first visit after that time.
+	 * Warn once about a long hold, at the first visit after it reaches the limit.
 	 */
 	private void warnOfLongHold(HeldLease lease, long now) {
 		long held = now - lease.acquiredAt();

@@ -210,7 +210,7 @@ final class Leases {
 	}
 
 	/**
-	 * Let the store keep a lock for the given time from now if it is released before.
+	 * Let the store keep a lock for the given time from now if it is released earlier.
 	 */
 	void keepFor(HeldLease lease, Duration time) {
 		if (time.isNegative() || time.compareTo(LockSpec.MAX_DURATION) > 0) {
@@ -331,7 +331,7 @@ final class Leases {
 	}
 
 	/**
-	 * Return whether the store has not answered all releases yet.
+	 * Return whether any release is still unanswered.
 	 */
 	boolean areBeingReleased() {
 		return this.unanswered.get() > 0;
@@ -443,7 +443,7 @@ final class Leases {
 	}
 
 	/**
-	 * Repeat a release in the background that the store did not confirm.
+	 * Retry an unconfirmed release in the background.
 	 */
 	private void repeatInBackground(HeldLease lease, Ending ending, Throwable cause) {
 		this.health.failed(cause);

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * the queue of the store while another thread of this JVM still holds the lock. So the
  * store has one waiter of this JVM, however many there are.
  * <p>
- * The waiters link each other, so the queue needs no memory for them. Not thread-safe:
+ * The waiters form a linked list, so the queue needs no memory for them. Not thread-safe:
  * {@link LocalQueues} let in one thread at a time.
  */
 final class LocalQueue {

@@ -69,8 +69,7 @@ final class LockClock {
 	}
 
 	/**
-	 * Compare the clocks again, as this thread may have stood still between reading the
-	 * one and the other.
+	 * Compare the clocks again, as this thread may have paused between the two readings.
 	 */
 	private synchronized Gap look() {
 		for (int i = 0; i < MAX_LOOKS; i++) {

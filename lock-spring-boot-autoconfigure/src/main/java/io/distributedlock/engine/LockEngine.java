@@ -178,8 +178,8 @@ final class LockEngine implements StoreListener {
 	}
 
 	/**
-	 * End all waits, release all locks, and stop the timer. Takes little longer than the
-	 * release time-out.
+	 * End all waits, release all locks, and stop the timer. Takes at most slightly longer
+	 * than the release time-out.
 	 */
 	void stop() {
 		this.waits.close();

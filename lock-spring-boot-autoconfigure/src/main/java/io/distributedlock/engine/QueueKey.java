@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param renew whether the lease is renewed
  * @param maxHold the longest hold, or null for no limit
  * @param minHold the shortest hold, or null for none
- * @param fair whether the queue is fair: each waiter has its own place in the queue of
- * the store, and leases are not passed on
+ * @param fair whether the queue is fair: the contender stands for the first waiter only,
+ * and leases are not passed on
  * @param permits how many may hold the lock at the same time
  * @param number zero, or a unique number for a caller with a queue of its own
  * @param waits whether the caller waits when the lock is busy

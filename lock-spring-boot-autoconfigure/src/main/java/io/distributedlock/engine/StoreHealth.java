@@ -15,10 +15,10 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells outages of the store from short failures, such as a connection that breaks and is
- * replaced. An outage begins when a caller gets no answer, or when calls have failed for
- * as long as the response time-out. It ends when no call has failed for a second and a
- * lock could be acquired on trial. So one failed server among several causes one outage,
+ * Distinguishes store outages from short failures, such as a connection that breaks and
+ * is replaced. An outage begins when a caller gets no answer, or when calls have failed
+ * for as long as the response time-out. It ends when no call has failed for a second and
+ * a test lock has been acquired. So one failed server among several causes one outage,
  * even if other calls succeed.
  */
 final class StoreHealth {

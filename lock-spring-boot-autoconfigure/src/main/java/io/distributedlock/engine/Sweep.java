@@ -33,7 +33,7 @@ final class Sweep {
 	}
 
 	/**
-	 * Plan a run at the given time, unless one is planned that is not later.
+	 * Plan a run at the given time, unless one is planned for then or earlier.
 	 */
 	void by(long due) {
 		if (isPlannedBy(due)) {

@@ -308,9 +308,8 @@ final class Waiter implements LockAttempt {
 		LAST_ANSWER,
 
 		/**
-		 * The answer is missing, but the waiter woke up much too late to say so: the
-		 * thread that reads the answer is probably late, too. It has the response
-		 * time-out once more.
+		 * The answer is missing, but the waiter itself woke up very late. The thread that
+		 * reads the answer is probably late, too, so the response time-out starts again.
 		 */
 		LATE_ANSWER
 

@@ -43,7 +43,7 @@ final class Waits implements Contenders.Listener {
 	private static final Log logger = LogFactory.getLog(Waits.class);
 
 	/**
-	 * If a thread wakes up this late, the whole JVM probably stood still, or the machine
+	 * If a thread wakes up this late, the whole JVM was probably paused, or the machine
 	 * is overloaded.
 	 */
 	private static final long STALL = Duration.ofMillis(100).toNanos();
@@ -213,7 +213,7 @@ final class Waits implements Contenders.Listener {
 
 	private void queueUp(Waiter waiter) {
 		if (waiter.isClaimed()) {
-			// It does not wait, and a thread of this JVM holds the lock
+			// The wait time is zero, and a thread of this JVM holds the lock
 			this.listeners.contended(waiter);
 			return;
 		}
@@ -320,8 +320,8 @@ final class Waits implements Contenders.Listener {
 	// The wait time is over
 
 	/**
-	 * Go on with a wait that has not ended by the end of its phase: ask the store a last
-	 * time, be patient once more if this JVM is slow, and then end the wait without an
+	 * Move a wait to its next phase. First ask the store one last time. Then allow
+	 * another response time-out if this JVM is slow. Finally, end the wait without an
 	 * answer. A blocked thread calls this itself. For other callers, the timer does.
 	 */
 	private void beginNextPhase(Waiter waiter) {

@@ -325,8 +325,7 @@ final class KeyCheck {
 	}
 
 	/**
-	 * Find the separator after each part that depends on the call, if another such part
-	 * follows. The separator ends the first part.
+	 * Find the separator that ends each call-dependent part, except the last.
 	 */
 	private void separate(List<SpelNode> parts) {
 		SpelNode before = null;

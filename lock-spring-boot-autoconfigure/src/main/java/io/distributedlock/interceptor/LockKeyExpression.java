@@ -283,8 +283,8 @@ final class LockKeyExpression {
 
 	/**
 	 * Return the key if it does not depend on the call.
-	 * @return the key, or null if the expression is no literal
-	 * @throws InvalidLockKeyException if the literal is no key
+	 * @return the key, or null if the expression is not a literal
+	 * @throws InvalidLockKeyException if the literal is not a valid key
 	 */
 	@Nullable String constant() {
 		return (this.node instanceof Literal literal) ? toText("", literal.getLiteralValue().getValue()) : null;

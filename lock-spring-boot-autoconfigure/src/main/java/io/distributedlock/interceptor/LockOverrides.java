@@ -12,7 +12,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
- * The settings of the configuration for locks by their names, and the names of all locks.
+ * The configured overrides by lock name, and the names of all locks.
  * <p>
  * Names are compared exactly, or else by their letters and digits in lower case, as
  * environment variables cannot contain other characters.
@@ -38,8 +38,8 @@ final class LockOverrides {
 	}
 
 	/**
-	 * Return the settings of the configuration for a lock. The first call for a disabled
-	 * lock logs a warning.
+	 * Return the configured override for a lock. The first call for a disabled lock logs
+	 * a warning.
 	 * @param lockName the name of the lock
 	 * @return the override, or {@link LockOverride#NONE}
 	 */

@@ -15,7 +15,7 @@ import org.springframework.core.ResolvableType;
 /**
  * The variables of a key expression: the parameters of the locked method, by position
  * ({@code #p0}, {@code #a0}) and by name. If they collide, the name wins. A parameter for
- * the lease is no variable, as there is no lease yet.
+ * the lease is not a variable, as there is no lease yet.
  */
 final class LockVariables {
 

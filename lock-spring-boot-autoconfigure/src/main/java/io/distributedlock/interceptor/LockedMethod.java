@@ -27,7 +27,7 @@ final class LockedMethod {
 	private final @Nullable InvalidLockDefinitionException problem;
 
 	/**
-	 * Stands for all calls if they take the same single lock, or else null.
+	 * The call to reuse if every call takes the same single lock, or else null.
 	 */
 	private final @Nullable LockedCall constantCall;
 

@@ -41,7 +41,7 @@ import org.springframework.util.ClassUtils;
  * Kotlin source for a suspending function
  * @param suspending whether the method is a suspending function
  * @param open whether a result may be late although its declared type is not
- * @param adapter converts the result to a publisher and back, null if the result is no
+ * @param adapter converts the result to a publisher and back, null if the result is not a
  * publisher or the method is a suspending function
  * @param empty the result of a skipped call. For a publisher, null stands for an empty
  * one

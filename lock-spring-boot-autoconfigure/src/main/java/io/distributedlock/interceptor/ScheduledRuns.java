@@ -197,8 +197,8 @@ final class ScheduledRuns {
 		}
 
 		/**
-		 * A run may start a little early. Its own time is then still to come, and must
-		 * not be taken for the next run.
+		 * A run may start a little early. Its scheduled time is then still ahead, and
+		 * must not be mistaken for the next run.
 		 */
 		@Override
 		public Duration holdFromNow() {

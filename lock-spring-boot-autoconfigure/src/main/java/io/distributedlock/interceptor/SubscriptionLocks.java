@@ -173,7 +173,7 @@ final class SubscriptionLocks {
 	}
 
 	/**
-	 * Subtract the time that the locks before this one have taken from its wait time.
+	 * Shorten the wait time of a lock by the time spent on earlier locks.
 	 */
 	private LockSpec inTime(LockSpec spec) {
 		Duration waitTime = (spec.waitTime() != null) ? spec.waitTime() : this.operations.defaultWaitTime();

@@ -129,8 +129,8 @@ record TargetMethod(Method invoked, Method method, Class<?> userClass) {
 	}
 
 	/**
-	 * Return whether a type inherits a method, and so can a proxy of it. Types in other
-	 * packages do not inherit package-private methods.
+	 * Return whether a type inherits a method, so that its proxy can inherit it, too.
+	 * Types in other packages do not inherit package-private methods.
 	 */
 	private static boolean isInherited(Method method, Class<?> heir) {
 		return Modifier.isPublic(method.getModifiers()) || Modifier.isProtected(method.getModifiers())
