@@ -14,6 +14,8 @@ import java.util.function.Consumer;
  * caller holds the lock. If that matters, pass the {@link #fencingToken() fencing token}
  * to the protected resource, and let it refuse lower tokens.
  * <p>
+ * A thread that acquires its lock again gets another entry into the same lease. The lock is released with the last entry.
+ * <p>
  * Thread-safe. {@link #close()} releases once; closing again does nothing.
  *
  * @since 1.0
@@ -63,7 +65,7 @@ public interface LockLease extends AutoCloseable {
 	void ensureHeld();
 
 	/**
-	 * Register a callback for the loss of the lease during this hold. It runs at the
+	 * Register a callback for the loss of the lease during this entry. It runs at the
 	 * latest when the validity is over, without waiting for an answer of the store.
 	 * <p>
 	 * Callbacks run on a thread of the library, and their exceptions are logged. Each
@@ -98,14 +100,14 @@ public interface LockLease extends AutoCloseable {
 	}
 
 	/**
-	 * Separate this hold from the thread that acquired it. Any thread may then release
+	 * Separate this entry from the thread that acquired it. Any thread may then release
 	 * it. The thread that acquired it may end, and cannot enter the lock again through
-	 * this hold. Does nothing if this hold belongs to no thread.
+	 * this entry. Does nothing if this entry belongs to no thread.
 	 */
 	void detach();
 
 	/**
-	 * Release this hold. Does not throw an exception if the store fails: the release is
+	 * Release this entry. Does not throw an exception if the store fails: the release is
 	 * then repeated in the background. Does not wait for the store on a thread that
 	 * Project Reactor marks as non-blocking.
 	 * @return the outcome; a second call returns that of the first
@@ -113,14 +115,14 @@ public interface LockLease extends AutoCloseable {
 	ReleaseOutcome release();
 
 	/**
-	 * Release this hold as {@link #release()} does, but without blocking.
+	 * Release this entry as {@link #release()} does, but without blocking.
 	 * @return a stage with the outcome, which never fails; a second call returns the
 	 * outcome of the first, as far as it is known
 	 */
 	CompletionStage<ReleaseOutcome> releaseAsync();
 
 	/**
-	 * Release this hold, as {@link #release()} does.
+	 * Release this entry, as {@link #release()} does.
 	 */
 	@Override
 	default void close() {

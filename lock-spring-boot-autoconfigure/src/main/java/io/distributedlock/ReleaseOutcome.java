@@ -13,7 +13,7 @@ public enum ReleaseOutcome {
 	RELEASED,
 
 	/**
-	 * The lock is still held: by an outer hold of the same thread, by a subscription
+	 * The lock is still held: by an outer entry of the same thread, by a subscription
 	 * around or inside this one, or by the transaction in which it was released, until
 	 * the transaction has completed.
 	 */

@@ -573,7 +573,7 @@ final class HeldLease implements LockHold {
 	/**
 	 * Return the request that renews this lease, but not beyond its longest hold.
 	 */
-	LeaseRequest renewal(long now) {
+	LeaseRequest renewalRequest(long now) {
 		Duration maxHold = this.queueKey.maxHold();
 		if (maxHold == null || restOfMaxHold(maxHold, now) >= ttl().toNanos()) {
 			return this.request;
@@ -585,14 +585,14 @@ final class HeldLease implements LockHold {
 	/**
 	 * Return the request that keeps the lock for the rest of its shortest hold.
 	 */
-	LeaseRequest kept(long now) {
+	LeaseRequest keepRequest(long now) {
 		return this.request.withTtl(Duration.ofNanos(Math.max(restOfMinHold(now), Duration.ofMillis(1).toNanos())));
 	}
 
 	/**
 	 * Return the request that renews this lease only for as long as it is trusted anyway.
 	 */
-	LeaseRequest rest(long now) {
+	LeaseRequest checkRequest(long now) {
 		long rest = Math.max(this.validUntil - now, Duration.ofMillis(1).toNanos());
 		return this.request.withTtl(Duration.ofNanos(rest));
 	}
@@ -601,8 +601,8 @@ final class HeldLease implements LockHold {
 	 * Return the request that releases the lock. Its time to live is that of the lock: if
 	 * the lease was extended, what is left of it.
 	 */
-	LeaseRequest release(long now) {
-		LeaseRequest rest = rest(now);
+	LeaseRequest releaseRequest(long now) {
+		LeaseRequest rest = checkRequest(now);
 		return (rest.ttl().compareTo(ttl()) > 0) ? rest : this.request;
 	}
 

@@ -201,7 +201,7 @@ final class LeaseWatch {
 	// Renewal
 
 	private void renew(List<HeldLease> batch, long sentAt) {
-		List<LeaseRequest> requests = batch.stream().map((lease) -> lease.renewal(sentAt)).toList();
+		List<LeaseRequest> requests = batch.stream().map((lease) -> lease.renewalRequest(sentAt)).toList();
 		renewOrLose(batch, requests).whenComplete((renewed, failure) -> {
 			if (failure != null) {
 				renewalFailed(batch, StoreCalls.unwrap(failure));
@@ -402,7 +402,7 @@ final class LeaseWatch {
 		long sentAt = this.clock.nanoTime();
 		int gaps = this.clock.gaps();
 		// The store has to keep each lock for as long as its holder trusts the lease
-		List<LeaseRequest> requests = batch.stream().map((lease) -> lease.rest(sentAt)).toList();
+		List<LeaseRequest> requests = batch.stream().map((lease) -> lease.checkRequest(sentAt)).toList();
 		return renewOrLose(batch, requests).handle((replies, failure) -> {
 			for (int i = 0; failure == null && i < batch.size(); i++) {
 				if (replies.get(i) == RenewReply.RENEWED) {

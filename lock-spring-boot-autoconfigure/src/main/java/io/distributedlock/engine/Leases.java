@@ -18,7 +18,7 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.ReleaseOutcome;
-import io.distributedlock.engine.Deadlines.Deadline;
+import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import org.apache.commons.logging.Log;
@@ -57,7 +57,7 @@ final class Leases {
 
 	private final Surroundings surroundings;
 
-	private final Deadlines deadlines;
+	private final AsyncDeadlines deadlines;
 
 	private final Executor completions;
 
@@ -80,7 +80,7 @@ final class Leases {
 	 */
 	Leases(LockStore store, LockSettings settings, LockClock clock, LocalQueues queues, LeaseWatch watch,
 			BackgroundReleases backgroundReleases, ThreadLeases threadLeases, Surroundings surroundings,
-			Deadlines deadlines, Executor completions, LockListeners listeners, StoreHealth health, Warnings warnings) {
+			AsyncDeadlines deadlines, Executor completions, LockListeners listeners, StoreHealth health, Warnings warnings) {
 		this.store = store;
 		this.settings = settings;
 		this.clock = clock;
@@ -343,7 +343,7 @@ final class Leases {
 	 * @return whether it was postponed
 	 */
 	private boolean postponeRelease(HeldLease lease) {
-		if (!lease.isAttachedOnce() || !this.surroundings.keep(() -> releasePostponed(lease))) {
+		if (!lease.isAttachedOnce() || !this.surroundings.postponeRelease(() -> releasePostponed(lease))) {
 			return false;
 		}
 		lease.setReleasePostponed(true);
@@ -411,7 +411,7 @@ final class Leases {
 			return NOT_ASKED;
 		}
 		CompletionStage<Boolean> call = (ending == Ending.KEPT)
-				? StoreCalls.call(this.store, lease.kept(this.clock.nanoTime()), LockStore::keep)
+				? StoreCalls.call(this.store, lease.keepRequest(this.clock.nanoTime()), LockStore::keep)
 				: StoreCalls.call(this.store, lease.request(), LockStore::release);
 		CompletableFuture<Boolean> answer = call.toCompletableFuture();
 		if (StoreCalls.isAnswered(answer)) {
@@ -449,7 +449,7 @@ final class Leases {
 		this.health.failed(cause);
 		long now = this.clock.nanoTime();
 		long rest = (ending == Ending.KEPT) ? lease.restOfMinHold(now) : 0;
-		this.backgroundReleases.release(lease.release(now), rest, false);
+		this.backgroundReleases.release(lease.releaseRequest(now), rest, false);
 		if (ending != Ending.LOST) {
 			this.warnings.warn(logger,
 					"The release of lock %s is not confirmed, trying again in the background".formatted(lease),

@@ -46,7 +46,7 @@ final class LockEngine implements StoreListener {
 
 	private final StoreHealth health;
 
-	private final Deadlines deadlines;
+	private final AsyncDeadlines deadlines;
 
 	private final BackgroundReleases backgroundReleases;
 
@@ -73,7 +73,7 @@ final class LockEngine implements StoreListener {
 		this.settings = settings;
 		this.clock = clock;
 		this.ownerTokens = new OwnerTokens(settings.application());
-		this.deadlines = new Deadlines(this.timer, this.clock);
+		this.deadlines = new AsyncDeadlines(this.timer, this.clock);
 		LockListeners all = new LockListeners(listeners, this.clock, this.warnings);
 		this.health = new StoreHealth(this.timer, this.clock, all, this::probe, settings.responseTimeout().toNanos());
 		this.backgroundReleases = new BackgroundReleases(store, this.timer, this.clock, this.health, this.warnings);

@@ -9,7 +9,7 @@ public enum ReleaseMode {
 
 	/**
 	 * Wait until the store has confirmed the release. When the release returns, the lock
-	 * is free.
+	 * is free for the next caller, unless it is kept for its {@code minHold}.
 	 */
 	SYNC,
 

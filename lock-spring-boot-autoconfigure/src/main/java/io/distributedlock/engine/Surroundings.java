@@ -20,7 +20,7 @@ public interface Surroundings {
 		}
 
 		@Override
-		public boolean keep(Runnable release) {
+		public boolean postponeRelease(Runnable release) {
 			return false;
 		}
 
@@ -34,11 +34,10 @@ public interface Surroundings {
 	void beforeAcquire(LockSpec spec);
 
 	/**
-	 * Keep a lock that the current thread is about to release, if other callers must not
-	 * get it yet.
+	 * Postpone a release of the current thread if other callers must not get the lock yet.
 	 * @param release releases the lock. Must be run once, on any thread
-	 * @return whether the lock is kept
+	 * @return whether the release is postponed
 	 */
-	boolean keep(Runnable release);
+	boolean postponeRelease(Runnable release);
 
 }

@@ -4,7 +4,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 
 import io.distributedlock.LockLease;
-import io.distributedlock.engine.Deadlines.Deadline;
+import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -14,7 +14,7 @@ import io.distributedlock.LockNotReplicatedException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.engine.Deadlines.Deadline;
+import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.engine.Waiter.Phase;
 import io.distributedlock.store.LeaseRequest;
 import org.apache.commons.logging.Log;
@@ -52,12 +52,12 @@ final class Waits implements Contenders.Listener {
 	 * How old an answer may be when the wait time of a caller is over. If it is older,
 	 * the store is asked once more, as the lock may be free by now.
 	 */
-	private static final long FRESH = Duration.ofMillis(10).toNanos();
+	private static final long MAX_ANSWER_AGE = Duration.ofMillis(10).toNanos();
 
 	/**
 	 * If the store has answered within this time, it counts as reachable.
 	 */
-	private static final long RECENT = Duration.ofSeconds(2).toNanos();
+	private static final long REACHABLE_WITHIN = Duration.ofSeconds(2).toNanos();
 
 	private final LockSettings settings;
 
@@ -71,7 +71,7 @@ final class Waits implements Contenders.Listener {
 
 	private final LeaseWatch watch;
 
-	private final Deadlines deadlines;
+	private final AsyncDeadlines deadlines;
 
 	private final LockListeners listeners;
 
@@ -84,7 +84,7 @@ final class Waits implements Contenders.Listener {
 	private final AtomicInteger ownQueues = new AtomicInteger();
 
 	Waits(LockSettings settings, LockClock clock, LocalQueues queues, Contenders contenders, Leases leases,
-			LeaseWatch watch, Deadlines deadlines, LockListeners listeners, StoreHealth health, Warnings warnings,
+			LeaseWatch watch, AsyncDeadlines deadlines, LockListeners listeners, StoreHealth health, Warnings warnings,
 			Executor completions) {
 		this.settings = settings;
 		this.clock = clock;
@@ -369,7 +369,7 @@ final class Waits implements Contenders.Listener {
 			return waiter.startedAt();
 		}
 		contender.awaitedByOverdueWaiter();
-		if (contender.isAnswered() && contender.isAnsweredSince(now - FRESH)) {
+		if (contender.isAnswered() && contender.isAnsweredSince(now - MAX_ANSWER_AGE)) {
 			endOverdue(waiter);
 		}
 		else if (contender.isAnswered()) {
@@ -397,7 +397,7 @@ final class Waits implements Contenders.Listener {
 		Overdue overdue = this.queues.takeOut(waiter.queueKey(), (queue) -> {
 			Contender contender = queue.contender();
 			boolean answered = contender != null && contender.failure() == null
-					&& contender.isAnsweredSince(now - FRESH);
+					&& contender.isAnsweredSince(now - MAX_ANSWER_AGE);
 			if (answered) {
 				return new Overdue(queue.claimAll((each) -> each.equals(waiter) || each.isOverdue(now)), contender);
 			}
@@ -434,7 +434,7 @@ final class Waits implements Contenders.Listener {
 	 */
 	private void endWithLatestAnswer(Waiter waiter, Contender contender) {
 		LockStoreUnavailableException failure = contender.failure();
-		if (failure != null || !contender.isAnsweredSince(this.clock.nanoTime() - RECENT)) {
+		if (failure != null || !contender.isAnsweredSince(this.clock.nanoTime() - REACHABLE_WITHIN)) {
 			LockStoreUnavailableException unavailable = unavailable(waiter, failure);
 			if (failure == null) {
 				this.health.failed(unavailable);

@@ -19,7 +19,7 @@ record TransactionSurroundings(EarlierReads earlierReads) implements Surrounding
 	}
 
 	@Override
-	public boolean keep(Runnable release) {
+	public boolean postponeRelease(Runnable release) {
 		TransactionLocks locks = TransactionLocks.current();
 		if (locks == null || locks.isApart()) {
 			return false;

@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-import io.distributedlock.engine.Deadlines.Deadline;
+import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -17,11 +17,11 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import static org.assertj.core.api.Assertions.assertThat;
 
 @ExtendWith(OutputCaptureExtension.class)
-class DeadlinesTests {
+class AsyncDeadlinesTests {
 
 	private final LockTimer timer = new LockTimer();
 
-	private final Deadlines deadlines = new Deadlines(this.timer, new LockClock());
+	private final AsyncDeadlines deadlines = new AsyncDeadlines(this.timer, new LockClock());
 
 	private final List<String> done = Collections.synchronizedList(new ArrayList<>());
 

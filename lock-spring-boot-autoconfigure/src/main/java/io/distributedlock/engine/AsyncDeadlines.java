@@ -11,9 +11,9 @@ import org.apache.commons.logging.LogFactory;
  * as a blocked thread would do after its wait. Most deadlines are removed before they are
  * reached, which costs no timer operation.
  */
-final class Deadlines {
+final class AsyncDeadlines {
 
-	private static final Log logger = LogFactory.getLog(Deadlines.class);
+	private static final Log logger = LogFactory.getLog(AsyncDeadlines.class);
 
 	private final LockClock clock;
 
@@ -23,7 +23,7 @@ final class Deadlines {
 
 	private final Sweep sweep;
 
-	Deadlines(LockTimer timer, LockClock clock) {
+	AsyncDeadlines(LockTimer timer, LockClock clock) {
 		this.clock = clock;
 		this.sweep = new Sweep(timer, clock, this::runDue);
 	}
