@@ -276,7 +276,7 @@ final class CommandBatcher {
 		byte[][] keys = new byte[each * commands.size()][];
 		for (int i = 0; i < commands.size(); i++) {
 			byte[][] own = commands.get(i).keys();
-			// The script does not use the last key of an exclusive owner
+			// An exclusive owner has no set of holders. The script knows it by this key
 			keys[each * i + each - 1] = own[0];
 			System.arraycopy(own, 0, keys, each * i, own.length);
 		}

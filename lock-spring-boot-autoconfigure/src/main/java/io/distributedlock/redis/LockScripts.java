@@ -43,8 +43,8 @@ record LockScripts(LuaScript acquire, LuaScript release, LuaScript run, LuaScrip
 				LuaScript.withConstants(constants, "token.lua", "hand-over.lua", "release.lua", "release-one.lua"),
 				LuaScript.withConstants(constants, "token.lua", "hand-over.lua", "acquire.lua", "release.lua",
 						"run.lua"),
-				LuaScript.withConstants(constants, "token.lua", "hand-over.lua", "acquire.lua", "release.lua",
-						"limit.lua", "share.lua", "run-shared.lua"),
+				LuaScript.withConstants(constants, "token.lua", "hand-over.lua", "share-alone.lua", "acquire.lua",
+						"release.lua", "limit.lua", "share.lua", "run-shared.lua"),
 				LuaScript.withConstants(constants, "token.lua", "hand-over.lua", "look.lua", "keep.lua"),
 				LuaScript.withConstants(constants, "token.lua", "hand-over.lua", "look.lua", "limit.lua",
 						"force-release.lua"));

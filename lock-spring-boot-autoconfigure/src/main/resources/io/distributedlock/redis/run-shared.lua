@@ -3,7 +3,7 @@
 -- KEYS[4i-3]  a lock: string, the token of the holder whose lease ends last, with a time to live
 -- KEYS[4i-2]  its fence: string, the last fencing token given out, with a time to live
 -- KEYS[4i-1]  its queue: sorted set, the owner token of each waiter by the time since which it waits, with a time to live
--- KEYS[4i]    its other holders: sorted set, their owner tokens by the end of their leases, with a time to live. Any key if an
+-- KEYS[4i]    its other holders: sorted set, their owner tokens by the end of their leases, with a time to live. The lock itself if an
 --             exclusive owner acquires or releases the lock
 -- ARGV[3i-2]  what to do with lock i: 'try', 'wait <microseconds>' or 'poll <microseconds>' to acquire it, 'release', 'renew', or
 --             for an owner that accepts others 'keep', to let its lease end after the time to live
@@ -16,7 +16,11 @@
 local function run(i)
   local lock, fence, queue, holders = KEYS[4 * i - 3], KEYS[4 * i - 2], KEYS[4 * i - 1], KEYS[4 * i]
   local action, owner, ttl = ARGV[3 * i - 2], ARGV[3 * i - 1], ARGV[3 * i]
-  local accepts_others = limit_of(owner)
+  local accepts_others = holders ~= lock
+  if not accepts_others then
+    -- An exclusive owner may queue up without a look
+    known_lock = nil
+  end
   if action == 'renew' then
     return renew(lock, fence, queue, holders, owner, ttl)
   elseif action == 'keep' then

@@ -13,10 +13,20 @@ local function score(set, member)
   return call('ZADD', set, 'XX', 'INCR', '0', member)
 end
 
+-- The lock that the previous action of this script has left shared and without waiters, the owner in its string, and the first
+-- token of its last grant. So the many readers in one call do not read them again and again. The next look uses this up.
+local known_lock, known_last, known_token
+
 -- Returns the owner in the string, whether others may hold the lock with it, and whether there are waiters.
 -- If the lock is not shared, ignore the set of the other holders: another program may have deleted the string, and a writer may have
 -- had the lock since.
 local function look(lock, queue)
+  local known = known_lock == lock
+  known_lock = nil
+  if known then
+    return known_last, true, false
+  end
+  known_token = nil
   local last, waiters = call('GET', lock), call('EXISTS', queue) == 1
   -- With a score of 0, a waiter has not asked yet, and the lock is only kept for it
   local shared = last and limit_of(last) and not (waiters and score(queue, last) == '0')
@@ -59,6 +69,12 @@ local newest, newest_ttl
 -- Makes an owner one of the holders. If it is one already, its lease is never shortened. Needs the owner in the string, and returns
 -- the one that is there afterwards.
 local function hold(lock, holders, last, owner, ttl)
+  if last and last == newest and last ~= owner and tonumber(ttl) == newest_ttl then
+    -- Both leases begin in this script and are equally long, so the string can stay
+    call('ZADD', holders, 'GT', millis() + ttl, owner)
+    call('PEXPIRE', holders, ttl)
+    return last
+  end
   local left = last and (last == newest and newest_ttl or call('PTTL', lock)) or 0
   ttl = tonumber(ttl)
   if not last or last == owner then
@@ -81,10 +97,12 @@ local function hold(lock, holders, last, owner, ttl)
   return owner
 end
 
--- Takes an owner out of the holders. Returns whether it was one.
+-- Takes an owner out of the holders. Returns whether it was one, and whether there are waiters.
 local function leave(lock, queue, holders, owner)
-  write_anyway(holders)
-  local last, shared = look(lock, queue)
+  if known_lock ~= lock then
+    write_anyway(holders)
+  end
+  local last, shared, waiters = look(lock, queue)
   local held = last == owner or shared and is_in(holders, owner)
   if last == owner then
     newest = nil
@@ -98,8 +116,9 @@ local function leave(lock, queue, holders, owner)
     end
   else
     call('ZREM', holders, owner)
+    known_lock, known_last = shared and not waiters and lock, last
   end
-  return held
+  return held, waiters
 end
 
 -- Number of waiters that may have a place before they have asked. Their questions let in the next. So scripts stay short, and an
@@ -151,13 +170,14 @@ end
 -- milliseconds after which to check whether they have asked}. The first waiter for a permit learns when the first of all leases ends.
 local function share(lock, fence, queue, holders, owner, ttl, action)
   local last, shared, waiters = look(lock, queue)
+  local limit = tonumber(string.match(owner, '~(%d*)$', -10)) or math.huge
   local token
   local kept = 0
   if shared then
     local function may_join()
       -- Those that have a place and are about to ask do not keep others out
       local free = not waiters or not first_waiter(queue)[1]
-      return last == owner or free and has_room(holders, limit_of(owner)) or is_in(holders, owner)
+      return last == owner or free and has_room(holders, limit) or is_in(holders, owner)
     end
     if not may_join() then
       if waiters and tonumber(score(queue, owner) or 0) < 0 then
@@ -169,15 +189,21 @@ local function share(lock, fence, queue, holders, owner, ttl, action)
       busy[5] = kept
       last, shared, waiters = look(lock, queue)
       if not may_join() then
-        local next_end = limit_of(owner) < math.huge
+        local next_end = limit < math.huge
           and first_waiter(queue)[1] == owner
           and call('ZRANGE', holders, '(' .. millis(), '+inf', 'BYSCORE', 'LIMIT', '0', '1', 'WITHSCORES')[2]
         busy[2] = next_end and next_end - millis() or busy[2]
         return busy
       end
     end
-    hold(lock, holders, last, owner, ttl)
-    token = take_tokens(fence, ttl)
+    last = hold(lock, holders, last, owner, ttl)
+    if known_token and ttl - fence_ttl <= 0 then
+      token = known_token + tokens
+      call('SET', fence, token + tokens - 1, 'KEEPTTL')
+    else
+      token = take_tokens(fence, ttl)
+    end
+    known_lock, known_last, known_token = not waiters and lock, last, token
   else
     token = acquire(lock, fence, queue, owner, ttl, action)
     if type(token) ~= 'number' then
@@ -195,9 +221,9 @@ end
 
 -- Does what release does, for an owner that accepts others.
 local function unshare(lock, fence, queue, holders, owner)
-  local held = leave(lock, queue, holders, owner)
+  local held, waiters = leave(lock, queue, holders, owner)
   local kept = 0
-  if call('EXISTS', queue) == 1 then
+  if waiters then
     call('ZREM', queue, owner)
     local done, reply = pcall(function()
       return call('EXISTS', lock) == 0 and serve(lock, fence, queue) or admit(lock, queue, holders)

@@ -10,12 +10,14 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.SslOptions;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 
 /**
  * The contract of the store holds through TLS, with certificates on both sides. The
  * contract of the operations is left out to save time, as they see only the store.
  */
 @RedisServerTest
+@Tag("full")
 class TlsLockStoreContractIntegrationTests extends AbstractLockStoreContract {
 
 	@AutoClose
