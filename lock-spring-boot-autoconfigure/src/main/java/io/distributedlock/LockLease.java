@@ -14,7 +14,8 @@ import java.util.function.Consumer;
  * caller holds the lock. If that matters, pass the {@link #fencingToken() fencing token}
  * to the protected resource, and let it refuse lower tokens.
  * <p>
- * A thread that acquires its lock again gets another entry into the same lease. The lock is released with the last entry.
+ * A thread that acquires its lock again gets another entry into the same lease. The lock
+ * is released with the last entry.
  * <p>
  * Thread-safe. {@link #close()} releases once; closing again does nothing.
  *

@@ -80,7 +80,8 @@ final class Leases {
 	 */
 	Leases(LockStore store, LockSettings settings, LockClock clock, LocalQueues queues, LeaseWatch watch,
 			BackgroundReleases backgroundReleases, ThreadLeases threadLeases, Surroundings surroundings,
-			AsyncDeadlines deadlines, Executor completions, LockListeners listeners, StoreHealth health, Warnings warnings) {
+			AsyncDeadlines deadlines, Executor completions, LockListeners listeners, StoreHealth health,
+			Warnings warnings) {
 		this.store = store;
 		this.settings = settings;
 		this.clock = clock;

@@ -34,7 +34,8 @@ public interface Surroundings {
 	void beforeAcquire(LockSpec spec);
 
 	/**
-	 * Postpone a release of the current thread if other callers must not get the lock yet.
+	 * Postpone a release of the current thread if other callers must not get the lock
+	 * yet.
 	 * @param release releases the lock. Must be run once, on any thread
 	 * @return whether the release is postponed
 	 */

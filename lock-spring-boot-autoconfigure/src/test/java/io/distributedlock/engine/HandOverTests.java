@@ -575,7 +575,7 @@ class HandOverTests {
 			this.template.acquire(LockSpec.of("k" + i)).close();
 			this.template.tryAcquire(LockSpec.of("k" + i).withWaitTime(Duration.ZERO)).orElseThrow().close();
 		}
-		assertThat(this.template).extracting("engine.queues.queues.parts")
+		assertThat(this.template).extracting("engine.queues.parts")
 			.asInstanceOf(InstanceOfAssertFactories.LIST)
 			.isNotEmpty()
 			.allSatisfy((part) -> assertThat(part).asInstanceOf(InstanceOfAssertFactories.MAP).isEmpty());
