@@ -188,8 +188,13 @@ final class ReactiveHold {
 
 	private void forgetWhenDone(CompletionStage<LockLease> acquisition) {
 		acquisition.whenComplete((lease, failure) -> {
+			boolean removed;
 			synchronized (this) {
-				this.waiting.removeIf((each) -> each.acquisition() == acquisition);
+				removed = this.waiting.removeIf((each) -> each.acquisition() == acquisition);
+			}
+			if (removed) {
+				// Readers behind it may enter now
+				passOn(false);
 			}
 		});
 	}
@@ -217,8 +222,10 @@ final class ReactiveHold {
 	 */
 	ReactiveHold enter(LockLease acquired, LockSpec spec, boolean keep) {
 		RootLease current;
+		boolean first;
 		synchronized (this) {
-			if (keep && !this.ended && this.lease == null) {
+			first = keep && !this.ended && this.lease == null;
+			if (first) {
 				this.lease = new RootLease(acquired, spec);
 				addInner(spec);
 			}
@@ -233,9 +240,12 @@ final class ReactiveHold {
 			ThreadBoundLease.discardAsync(acquired);
 		}
 		else if (acquired.isHeld() && spec.permits() >= current.permits()) {
-			// Others that wait in the store may be behind a writer that waits for this
-			// hold
-			passOn(false);
+			if (first) {
+				// Others that wait in the store may be behind a writer that waits for
+				// this
+				// hold
+				passOn(false);
+			}
 			return new ReactiveHold(this, spec, current);
 		}
 		else {

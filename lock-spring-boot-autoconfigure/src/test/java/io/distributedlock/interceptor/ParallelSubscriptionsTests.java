@@ -300,6 +300,26 @@ class ParallelSubscriptionsTests {
 	}
 
 	@Test
+	void doNotFillTheStackWhenReadersEnterAfterAnInnerWriter() {
+		Sinks.One<Object> writing = Sinks.one();
+		Flux<Object> readers = Flux.range(0, 3000).flatMap((i) -> this.orders.read("1", Mono.just(i)), 3000);
+		Flux<Object> all = Flux.merge(this.orders.pay("1", writing.asMono()), readers,
+				Mono.fromRunnable(writing::tryEmitEmpty));
+		StepVerifier.create(this.orders.stream("1", all)).expectNextCount(3000).expectComplete().verify(TIMEOUT);
+		this.instances.awaitFree("1");
+	}
+
+	@Test
+	void readTogetherWhenTheInnerWriterBetweenThemHasGivenUp() {
+		Sinks.One<Object> reading = Sinks.one();
+		Flux<Object> all = Flux.merge(this.orders.read("1", reading.asMono()),
+				this.orders.payImpatiently("1", this.observed).onErrorComplete(LockNotAcquiredException.class),
+				this.orders.read("1", Mono.fromRunnable(() -> reading.tryEmitValue("read"))));
+		StepVerifier.create(this.orders.stream("1", all)).expectNext("read").expectComplete().verify(TIMEOUT);
+		this.instances.awaitFree("1");
+	}
+
+	@Test
 	void cannotWriteInsideAReaderEvenInsideAWriter() {
 		StepVerifier.create(this.orders.pay("1", this.orders.read("1", this.orders.pay("1", this.observed))))
 			.expectError(LockAlreadyHeldException.class)
