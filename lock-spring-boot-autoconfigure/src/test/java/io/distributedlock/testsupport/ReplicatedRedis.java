@@ -46,12 +46,12 @@ public final class ReplicatedRedis implements AutoCloseable {
 	}
 
 	/**
-	 * Return options, among them one that lets a master serve replicas at once, not after
-	 * five seconds.
+	 * Return options, among them one that lets a master serve replicas at once. After a
+	 * diskless sync, the default of newer servers, the first writes may arrive late.
 	 */
 	static String[] replicable(String[] arguments, String... more) {
 		List<String> all = new ArrayList<>(Arrays.asList(arguments));
-		all.addAll(List.of("--repl-diskless-sync-delay", "0"));
+		all.addAll(List.of("--repl-diskless-sync", "no"));
 		all.addAll(Arrays.asList(more));
 		return all.toArray(String[]::new);
 	}
