@@ -23,8 +23,11 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -38,6 +41,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for the {@link LocksEndpoint} of two instances, over HTTP.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @ExtendWith(OutputCaptureExtension.class)
 @RedisServerTest
 @Timeout(60)
@@ -177,7 +181,11 @@ abstract class AbstractLocksEndpointTests {
 		assertThat(keys.stream().filter((key) -> key.matches("t?here-\\d+")).distinct()).hasSize(300);
 	}
 
+	/**
+	 * Runs first, as the waits of other tests may be longer on a busy machine.
+	 */
 	@Test
+	@Order(1)
 	void keysThatWereWaitedForMostAreShown() throws Exception {
 		for (String key : List.of("cold", "hot", "hot", "hot")) {
 			LockLease lease = this.here.locks().acquire(spec(key));
