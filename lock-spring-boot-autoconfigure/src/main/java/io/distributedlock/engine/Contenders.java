@@ -217,10 +217,13 @@ final class Contenders {
 			win(contender, grant, now);
 		}
 		else {
-			failureReceived(contender,
-					new LockStoreUnavailableException("the answer took longer than the time to live allows", null),
-					grant.sentAt());
+			grantCameTooLate(contender, grant.sentAt());
 		}
+	}
+
+	private void grantCameTooLate(Contender contender, long sentAt) {
+		failureReceived(contender,
+				new LockStoreUnavailableException("the answer took longer than the time to live allows", null), sentAt);
 	}
 
 	private void win(Contender contender, Grant grant, long now) {
@@ -237,6 +240,11 @@ final class Contenders {
 	}
 
 	private void busyReceived(Contender contender, AcquireReply.Busy busy, long sentAt) {
+		if (contender.isOpen() && busy.holder().equals(contender.request().owner())) {
+			// A quorum names the owner itself if it has granted an earlier question
+			grantCameTooLate(contender, sentAt);
+			return;
+		}
 		contender.busyReceived(busy, sentAt, this.clock.nanoTime(), interval(contender));
 		if (contender.isOpen()) {
 			this.listener.get().questionEnded(contender);

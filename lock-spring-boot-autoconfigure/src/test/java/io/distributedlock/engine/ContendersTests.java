@@ -11,12 +11,18 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.engine.ControlledStore.Fate;
+import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.ArgumentMatchers.anyBoolean;
+import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.Mockito.spy;
 
 /**
  * Tests for contenders that are closed while another thread starts them, or before the
@@ -92,6 +98,23 @@ class ContendersTests {
 		this.store.answerAll();
 		assertThat(contender.failure()).hasMessage("request lost");
 		assertThat(contender.holder()).isNull();
+	}
+
+	@Test
+	void callerIsNeverToldThatItsOwnContenderHoldsTheLock() {
+		MemoryLockStore slow = spy(new MemoryLockStore());
+		willAnswer((call) -> CompletableFuture
+			.completedFuture(new AcquireReply.Busy(call.<LeaseRequest>getArgument(0).owner(), Duration.ZERO, false)))
+			.willCallRealMethod()
+			.given(slow)
+			.acquire(any(), anyBoolean());
+		LockTemplate locks = new LockTemplate(slow, LockSettings.defaults());
+		try {
+			assertThat(locks.tryAcquire(LockSpec.of("k").withWaitTime(Duration.ZERO))).isPresent();
+		}
+		finally {
+			locks.stop();
+		}
 	}
 
 	@Test
