@@ -1,5 +1,6 @@
 package io.distributedlock.autoconfigure;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Scanner;
 import java.util.concurrent.CountDownLatch;
@@ -9,6 +10,7 @@ import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import jakarta.servlet.http.HttpServletResponse;
 
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.WebApplicationType;
@@ -82,13 +84,19 @@ public final class StoppableApplication {
 		 * Hold a lock for a while.
 		 */
 		@GetMapping("/work")
-		boolean work(@RequestParam("key") String key, @RequestParam("millis") long millis) throws InterruptedException {
-			return this.locks.<Boolean, InterruptedException>execute(LockSpec.of(key), (lease) -> {
+		void work(@RequestParam("key") String key, @RequestParam("millis") long millis, HttpServletResponse response)
+				throws InterruptedException, IOException {
+			boolean held = this.locks.<Boolean, InterruptedException>execute(LockSpec.of(key), (lease) -> {
 				System.out.println("working on " + key);
 				new CountDownLatch(1).await(millis, TimeUnit.MILLISECONDS);
 				System.out.println("worked " + lease.isHeld());
 				return lease.isHeld();
 			});
+			// A graceful shutdown waits for the servlet, not for a response in its buffer
+			String body = Boolean.toString(held);
+			response.setContentLength(body.length());
+			response.getOutputStream().print(body);
+			response.flushBuffer();
 		}
 
 	}
