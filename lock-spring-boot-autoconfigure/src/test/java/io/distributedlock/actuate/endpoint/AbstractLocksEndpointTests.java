@@ -23,11 +23,8 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -41,7 +38,6 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for the {@link LocksEndpoint} of two instances, over HTTP.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @ExtendWith(OutputCaptureExtension.class)
 @RedisServerTest
 @Timeout(60)
@@ -181,19 +177,13 @@ abstract class AbstractLocksEndpointTests {
 		assertThat(keys.stream().filter((key) -> key.matches("t?here-\\d+")).distinct()).hasSize(300);
 	}
 
-	/**
-	 * Runs first, as the waits of other tests may be longer on a busy machine.
-	 */
 	@Test
-	@Order(1)
 	void keysThatWereWaitedForMostAreShown() throws Exception {
-		for (String key : List.of("cold", "hot", "hot", "hot")) {
-			LockLease lease = this.here.locks().acquire(spec(key));
-			CompletableFuture<Void> waiter = CompletableFuture
-				.runAsync(() -> this.here.locks().acquire(spec(key).withWaitTime(Duration.ofSeconds(20))).close());
-			awaitQueued(this.here, key, Duration.ofMillis("hot".equals(key) ? 200 : 1));
-			lease.close();
-			waiter.get(10, TimeUnit.SECONDS);
+		waitFor("cold", Duration.ofMillis(1));
+		// Earlier waits may have been long on a busy machine
+		int longest = LockApplication.<Integer>read(this.here.get("/locks?hot=1"), "$.hot[0].waitedMillis");
+		for (int i = 0; i < 3; i++) {
+			waitFor("hot", Duration.ofMillis(210 + longest / 2));
 		}
 		HttpResponse<String> response = this.here.get("/locks?hot=1");
 		assertThat(LockApplication.<List<String>>read(response, "$.hot[*].key")).containsExactly("hot");
@@ -201,6 +191,15 @@ abstract class AbstractLocksEndpointTests {
 		assertThat(LockApplication.<Integer>read(response, "$.hot[0].waits")).isEqualTo(3);
 		assertThat(LockApplication.<List<String>>read(this.here.get("/locks?hot=20"), "$.hot[*].key")).startsWith("hot")
 			.contains("cold");
+	}
+
+	private void waitFor(String key, Duration time) throws Exception {
+		LockLease lease = this.here.locks().acquire(spec(key));
+		CompletableFuture<Void> waiter = CompletableFuture
+			.runAsync(() -> this.here.locks().acquire(spec(key).withWaitTime(Duration.ofSeconds(20))).close());
+		awaitQueued(this.here, key, time);
+		lease.close();
+		waiter.get(10, TimeUnit.SECONDS);
 	}
 
 	@Test
