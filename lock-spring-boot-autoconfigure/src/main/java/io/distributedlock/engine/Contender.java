@@ -2,11 +2,11 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.engine.HeldLease.Grant;
 import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.LeaseRequest;
 import org.jspecify.annotations.Nullable;
@@ -28,20 +28,15 @@ final class Contender {
 
 	private static final int CLOSED = 2;
 
-	private static final long MIN_DELAY = Duration.ofMillis(2).toNanos();
+	private static final int MIN_DELAY_MILLIS = 2;
 
-	private static final long MAX_DELAY = Duration.ofMillis(100).toNanos();
+	private static final int MAX_DELAY_MILLIS = 100;
 
 	/**
 	 * If a lease ends this much later than the last answer said, it is probably a new
 	 * one.
 	 */
 	private static final long NEXT_LEASE = Duration.ofMillis(10).toNanos();
-
-	/**
-	 * A lease is entered only if at least a quarter of its time to live is left.
-	 */
-	private static final int LEAST_VALIDITY = 4;
 
 	private final QueueKey queueKey;
 
@@ -85,16 +80,8 @@ final class Contender {
 
 	private volatile boolean awaitedByOverdueWaiter;
 
-	private volatile long wonAt;
-
 	/**
-	 * The grant with which this has won. Kept in a field so that a use of a lock creates
-	 * no object for it.
-	 */
-	private @Nullable Grant grant;
-
-	/**
-	 * The lease of the waiter that has entered with the grant.
+	 * The lease that this has won.
 	 */
 	private @Nullable HeldLease lease;
 
@@ -105,12 +92,10 @@ final class Contender {
 	 */
 	private volatile long slack;
 
-	private long delay = MIN_DELAY;
-
 	/**
-	 * When the lease of the holder ends, according to the last answer.
+	 * The average time until the next question if no message is expected.
 	 */
-	private long holderEnds;
+	private int delayMillis = MIN_DELAY_MILLIS;
 
 	/**
 	 * Create a contender.
@@ -144,30 +129,21 @@ final class Contender {
 	/**
 	 * Win the lock, unless this has won or was closed.
 	 */
-	boolean win(Grant grant, long now) {
-		if (isOpen()) {
-			this.wonAt = now;
-		}
+	boolean win(HeldLease granted) {
 		boolean won = STATE.compareAndSet(this, OPEN, WON);
 		if (won) {
-			this.grant = grant;
+			this.lease = granted;
 		}
 		return won;
 	}
 
 	/**
-	 * Create the lease of a waiter. Only after {@link #win}.
+	 * Return the lease. Only after {@link #win}.
 	 */
-	HeldLease leaseOf(Waiter waiter) {
-		Grant won = this.grant;
+	HeldLease lease() {
+		HeldLease won = this.lease;
 		Assert.state(won != null, "Nothing was won");
-		HeldLease entered = new HeldLease(waiter, this.request, won, this.wonAt);
-		this.lease = entered;
-		return entered;
-	}
-
-	long wonAt() {
-		return this.wonAt;
+		return won;
 	}
 
 	/**
@@ -219,14 +195,13 @@ final class Contender {
 	 * @param interval the longest time until the next question
 	 */
 	void busyReceived(Busy busy, long sentAt, long now, long interval) {
-		long ends = now + Math.max(busy.remaining().toNanos(), MIN_DELAY);
+		long ends = endOfLease(busy, now);
 		boolean next = isNextLease(busy, ends);
-		this.holderEnds = ends;
 		received(new Answer(sentAt, now, busy, null));
 		this.queued = this.queueKey.waits();
 		if (!busy.queued() || !OwnerTokens.isOurs(busy.holder())) {
 			if (next) {
-				this.delay = MIN_DELAY;
+				this.delayMillis = MIN_DELAY_MILLIS;
 			}
 			checkAt(now + nextDelay());
 		}
@@ -238,17 +213,22 @@ final class Contender {
 		}
 	}
 
+	private static long endOfLease(Busy busy, long receivedAt) {
+		return receivedAt + Math.max(busy.remaining().toNanos(), TimeUnit.MILLISECONDS.toNanos(MIN_DELAY_MILLIS));
+	}
+
 	/**
 	 * Return whether the lock was free since the last answer. Another program may use one
 	 * token for all of its threads, but each lease starts with the full time.
 	 */
 	private boolean isNextLease(Busy busy, long ends) {
-		SeenHolder before = holder();
-		if (before == null) {
+		Answer before = this.latestBusy;
+		if (before == null || before.busy() == null) {
 			return false;
 		}
 		boolean expires = busy.remaining().compareTo(LockSpec.MAX_DURATION) < 0;
-		return !before.owner().equals(busy.holder()) || (expires && ends - this.holderEnds > NEXT_LEASE);
+		return !before.busy().holder().equals(busy.holder())
+				|| (expires && ends - endOfLease(before.busy(), before.receivedAt()) > NEXT_LEASE);
 	}
 
 	/**
@@ -277,20 +257,13 @@ final class Contender {
 	}
 
 	/**
-	 * Return whether the answer to a later question named another holder, which makes
-	 * this grant outdated.
+	 * Return whether the answer to a later question named another holder, which makes a
+	 * grant outdated.
+	 * @param sentAt when the granted question was sent
 	 */
-	boolean isOutdated(Grant grant) {
+	boolean isOutdated(long sentAt) {
 		Answer busy = this.latestBusy;
-		return busy != null && busy.sentAt() - grant.sentAt() > 0;
-	}
-
-	/**
-	 * Return whether enough of the validity of a grant is left to enter the lock.
-	 */
-	boolean hasEnoughValidity(Grant grant, long now) {
-		long validity = HeldLease.endOfValidity(grant.sentAt(), this.request.ttl()) - now;
-		return validity >= this.request.ttl().toNanos() / LEAST_VALIDITY;
+		return busy != null && busy.sentAt() - sentAt > 0;
 	}
 
 	void checkAt(long time) {
@@ -372,13 +345,6 @@ final class Contender {
 	}
 
 	/**
-	 * Return how the lock is taken over if it is granted now.
-	 */
-	HandOver handOver() {
-		return isQueued() ? HandOver.REMOTE : HandOver.NONE;
-	}
-
-	/**
 	 * Return whether the owner may have a place in the queue of the store.
 	 */
 	boolean isQueued() {
@@ -444,9 +410,9 @@ final class Contender {
 	}
 
 	private long nextDelay() {
-		long random = this.delay / 2 + ThreadLocalRandom.current().nextLong(this.delay);
-		this.delay = Math.min(2 * this.delay, MAX_DELAY);
-		return random;
+		long delay = TimeUnit.MILLISECONDS.toNanos(this.delayMillis);
+		this.delayMillis = Math.min(2 * this.delayMillis, MAX_DELAY_MILLIS);
+		return delay / 2 + ThreadLocalRandom.current().nextLong(delay);
 	}
 
 	@Override

@@ -10,7 +10,6 @@ import java.util.concurrent.ConcurrentMap;
 import java.util.function.Supplier;
 
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.engine.HeldLease.Grant;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
@@ -197,7 +196,7 @@ final class Contenders {
 			if (contender.hasMissedItsHint()) {
 				this.store.verifyListening();
 			}
-			grantReceived(contender, new Grant(granted.fencingToken(), sentAt, contender.handOver()));
+			grantReceived(contender, granted.fencingToken(), sentAt);
 		}
 		else if (reply instanceof AcquireReply.Busy busy) {
 			busyReceived(contender, busy, sentAt);
@@ -207,27 +206,17 @@ final class Contenders {
 		}
 	}
 
-	private void grantReceived(Contender contender, Grant grant) {
+	private void grantReceived(Contender contender, long fencingToken, long sentAt) {
 		long now = this.clock.nanoTime();
-		if (contender.isOpen() && contender.isOutdated(grant)) {
+		HeldLease lease = new HeldLease(contender, fencingToken, sentAt, now);
+		if (contender.isOpen() && contender.isOutdated(sentAt)) {
 			ask(contender);
 		}
 		// If this machine was suspended, part of the lease has passed unnoticed
-		else if (contender.hasEnoughValidity(grant, now) && this.clock.hasRunSince(grant.sentAt())) {
-			win(contender, grant, now);
+		else if (!lease.isFitToEnter(now) || !this.clock.hasRunSince(sentAt)) {
+			grantCameTooLate(contender, sentAt);
 		}
-		else {
-			grantCameTooLate(contender, grant.sentAt());
-		}
-	}
-
-	private void grantCameTooLate(Contender contender, long sentAt) {
-		failureReceived(contender,
-				new LockStoreUnavailableException("the answer took longer than the time to live allows", null), sentAt);
-	}
-
-	private void win(Contender contender, Grant grant, long now) {
-		if (contender.win(grant, now)) {
+		else if (contender.win(lease)) {
 			if (!this.listener.get().granted(contender)) {
 				this.releases.release(contender.request(), 0, false);
 			}
@@ -237,6 +226,11 @@ final class Contenders {
 		else {
 			releaseUnlessInUse(contender, false);
 		}
+	}
+
+	private void grantCameTooLate(Contender contender, long sentAt) {
+		failureReceived(contender,
+				new LockStoreUnavailableException("the answer took longer than the time to live allows", null), sentAt);
 	}
 
 	private void busyReceived(Contender contender, AcquireReply.Busy busy, long sentAt) {

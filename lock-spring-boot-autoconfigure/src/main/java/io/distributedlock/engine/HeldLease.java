@@ -57,17 +57,22 @@ final class HeldLease implements LockHold {
 
 	private final QueueKey queueKey;
 
-	private final String name;
+	private String name = "";
 
 	private final LeaseRequest request;
 
 	private final long fencingToken;
 
 	/**
-	 * How many fencing tokens of the grant are left. Each thread to which the lease is
-	 * passed on needs one.
+	 * How often the grant was passed on to reach this holder. Each holder needs one of
+	 * its fencing tokens.
 	 */
-	private volatile byte tokensLeft;
+	private final byte timesPassed;
+
+	/**
+	 * Whether the store may keep this lease for longer than its time to live.
+	 */
+	private volatile boolean extended;
 
 	private volatile @Nullable Thread thread;
 
@@ -75,7 +80,7 @@ final class HeldLease implements LockHold {
 
 	private final long acquiredAt;
 
-	private final boolean reentrant;
+	private boolean reentrant;
 
 	private volatile int state = HELD;
 
@@ -136,38 +141,47 @@ final class HeldLease implements LockHold {
 	 */
 	private volatile short confirmedAfterGaps;
 
-	HeldLease(Waiter waiter, LeaseRequest request, Grant grant, long now) {
-		this.queueKey = waiter.queueKey();
-		this.name = waiter.name();
-		this.request = request;
-		this.fencingToken = grant.fencingToken();
-		this.tokensLeft = LockStore.TOKENS_PER_GRANT - 1;
-		this.thread = waiter.thread();
-		this.handOver = grant.handOver();
+	/**
+	 * Create the lease that the store has granted. It has no {@link #giveTo holder} yet.
+	 * @param fencingToken the first fencing token of the grant
+	 * @param sentAt when the question was sent that began the lease
+	 */
+	HeldLease(Contender winner, long fencingToken, long sentAt, long now) {
+		this.queueKey = winner.queueKey();
+		this.request = winner.request();
+		this.fencingToken = fencingToken;
+		this.timesPassed = 0;
+		this.handOver = winner.isQueued() ? HandOver.REMOTE : HandOver.NONE;
 		this.acquiredAt = now;
-		this.attached = (this.thread != null) ? 1 : 0;
-		this.reentrant = waiter.isReentrant();
 		this.renewing = isToBeRenewed();
-		this.validUntil = endOfValidity(grant.sentAt(), ttl());
-		this.nextRenewal = grant.sentAt() + renewalInterval();
+		this.validUntil = endOfValidity(sentAt, ttl());
+		this.nextRenewal = sentAt + renewalInterval();
 		this.keptUntil = now;
 	}
 
-	private HeldLease(Waiter waiter, HeldLease from, long now) {
+	private HeldLease(HeldLease from, long now) {
 		this.queueKey = from.queueKey;
-		this.name = waiter.name();
 		this.request = from.request;
 		this.fencingToken = from.fencingToken + 1;
-		this.tokensLeft = (byte) (from.tokensLeft - 1);
-		this.thread = waiter.thread();
+		this.timesPassed = (byte) (from.timesPassed + 1);
 		this.handOver = HandOver.LOCAL;
 		this.acquiredAt = now;
-		this.attached = (this.thread != null) ? 1 : 0;
-		this.reentrant = waiter.isReentrant();
 		this.renewing = isToBeRenewed();
 		this.validUntil = from.validUntil;
 		this.nextRenewal = from.nextRenewal;
 		this.keptUntil = now;
+	}
+
+	/**
+	 * Make a waiter the holder. Its {@link LocalQueue} calls this once, before other
+	 * threads can find the lease there.
+	 */
+	void giveTo(Waiter waiter) {
+		this.name = waiter.name();
+		this.reentrant = waiter.spec().isReentrant();
+		this.thread = waiter.thread();
+		this.attached = (waiter.thread() != null) ? 1 : 0;
+		waiter.setLease(this);
 	}
 
 	/**
@@ -458,6 +472,14 @@ final class HeldLease implements LockHold {
 	}
 
 	/**
+	 * Return whether a new lease may be entered: at least a quarter of its time to live
+	 * is left.
+	 */
+	boolean isFitToEnter(long now) {
+		return this.validUntil - now >= ttl().toNanos() / 4;
+	}
+
+	/**
 	 * Return whether this lease can be passed on. The next thread needs a fencing token
 	 * and, as the store is not asked, most of its time to live. Half of that is enough
 	 * for a lease that is renewed.
@@ -465,24 +487,28 @@ final class HeldLease implements LockHold {
 	boolean isFitToPass(long now) {
 		long ttl = ttl().toNanos();
 		long enough = isToBeRenewed() ? ttl / 2 : ttl - ttl / 10;
-		return this.tokensLeft > 0 && this.validUntil - now >= enough;
+		return !this.extended && this.timesPassed + 1 < LockStore.TOKENS_PER_GRANT && this.validUntil - now >= enough;
+	}
+
+	int timesPassed() {
+		return this.timesPassed;
 	}
 
 	/**
 	 * Record that the store is asked to extend this lease. A lease that may last longer
 	 * than its time to live is not passed on, as the next thread did not ask for that.
 	 */
-	void extendsTo(Duration extended) {
-		if (extended.compareTo(ttl()) > 0) {
-			this.tokensLeft = 0;
+	void extendsTo(Duration time) {
+		if (time.compareTo(ttl()) > 0) {
+			this.extended = true;
 		}
 	}
 
 	/**
 	 * Create the lease of the next thread from the rest of this one.
 	 */
-	HeldLease passTo(Waiter waiter, long now) {
-		HeldLease passed = new HeldLease(waiter, this, now);
+	HeldLease passOn(long now) {
+		HeldLease passed = new HeldLease(this, now);
 		this.next = passed;
 		return passed;
 	}
@@ -665,17 +691,6 @@ final class HeldLease implements LockHold {
 		Thread owner = this.thread;
 		return "'%s' (name '%s', fencing token %d, %s)".formatted(LockException.printable(key()), this.name,
 				this.fencingToken, (owner != null) ? "thread '" + owner.getName() + "'" : "no thread");
-	}
-
-	/**
-	 * A grant of the store.
-	 *
-	 * @param fencingToken the first fencing token that came with it
-	 * @param sentAt when the command was sent that began the lease
-	 * @param handOver how the lock was taken over
-	 */
-	record Grant(long fencingToken, long sentAt, HandOver handOver) {
-
 	}
 
 }

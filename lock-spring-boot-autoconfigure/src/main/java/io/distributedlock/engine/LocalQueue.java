@@ -19,8 +19,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class LocalQueue {
 
-	private final boolean fair;
-
 	private @Nullable Waiter first;
 
 	private @Nullable Waiter last;
@@ -34,12 +32,10 @@ final class LocalQueue {
 
 	private @Nullable HeldLease lease;
 
-	private int passes;
-
 	private long grantedAt;
 
-	LocalQueue(boolean fair) {
-		this.fair = fair;
+	private boolean isFair() {
+		return this.first != null && this.first.queueKey().fair();
 	}
 
 	boolean isEmpty() {
@@ -100,7 +96,7 @@ final class LocalQueue {
 	 * Return the waiter that needs a contender, or null if there is none.
 	 */
 	@Nullable Waiter waiterWithoutContender() {
-		return (this.contender == null && (this.lease == null || this.fair)) ? this.first : null;
+		return (this.contender == null && (this.lease == null || isFair())) ? this.first : null;
 	}
 
 	boolean isUnused() {
@@ -113,7 +109,7 @@ final class LocalQueue {
 
 	void contend(Contender contender) {
 		this.contender = contender;
-		this.candidate = this.fair ? this.first : null;
+		this.candidate = isFair() ? this.first : null;
 	}
 
 	/**
@@ -122,7 +118,7 @@ final class LocalQueue {
 	 */
 	@Nullable Contender takeUnneededContender() {
 		Contender current = this.contender;
-		boolean needed = !isEmpty() && (!this.fair || this.first == this.candidate);
+		boolean needed = !isEmpty() && (!isFair() || this.first == this.candidate);
 		if (current != null && !needed) {
 			this.contender = null;
 			return current;
@@ -152,10 +148,9 @@ final class LocalQueue {
 			return null;
 		}
 		this.contender = null;
-		this.passes = 0;
-		this.grantedAt = winner.wonAt();
+		this.grantedAt = winner.lease().acquiredAt();
 		Waiter next = claimNext();
-		return (next != null) ? give(next, winner.leaseOf(next)) : null;
+		return (next != null) ? give(next, winner.lease()) : null;
 	}
 
 	/**
@@ -164,21 +159,17 @@ final class LocalQueue {
 	 * @return the waiter, to be woken, or null
 	 */
 	@Nullable Waiter pass(HeldLease from, long now, int maxPasses, long maxTime) {
-		if (this.fair || !from.equals(this.lease) || this.passes >= maxPasses || now - this.grantedAt >= maxTime
+		if (isFair() || !from.equals(this.lease) || from.timesPassed() >= maxPasses || now - this.grantedAt >= maxTime
 				|| !from.isFitToPass(now)) {
 			return null;
 		}
 		Waiter next = claimNext();
-		if (next == null) {
-			return null;
-		}
-		this.passes++;
-		return give(next, from.passTo(next, now));
+		return (next != null) ? give(next, from.passOn(now)) : null;
 	}
 
 	private Waiter give(Waiter waiter, HeldLease given) {
 		this.lease = given;
-		waiter.setLease(given);
+		given.giveTo(waiter);
 		return waiter;
 	}
 
@@ -195,15 +186,12 @@ final class LocalQueue {
 	}
 
 	/**
-	 * Forget a lease that has ended.
-	 * @return false if the queue no longer had it
+	 * Forget a lease that has ended, unless another one has replaced it.
 	 */
-	boolean forget(HeldLease ended) {
-		boolean known = ended.equals(this.lease);
-		if (known) {
+	void forget(HeldLease ended) {
+		if (ended.equals(this.lease)) {
 			this.lease = null;
 		}
-		return known;
 	}
 
 	/**

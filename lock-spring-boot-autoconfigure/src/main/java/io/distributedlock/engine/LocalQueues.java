@@ -99,7 +99,10 @@ final class LocalQueues {
 	 * store for the lock again, behind the waiters of other JVMs.
 	 */
 	void forget(HeldLease lease) {
-		change(lease.queueKey(), lease, LocalQueue::forget);
+		change(lease.queueKey(), lease, (queue, ended) -> {
+			queue.forget(ended);
+			return ended;
+		});
 	}
 
 	/**
@@ -121,7 +124,7 @@ final class LocalQueues {
 		Contender needed;
 		Map<QueueKey, LocalQueue> part = part(queueKey);
 		synchronized (part) {
-			LocalQueue queue = part.computeIfAbsent(queueKey, (key) -> new LocalQueue(key.fair()));
+			LocalQueue queue = part.computeIfAbsent(queueKey, (key) -> new LocalQueue());
 			result = change.apply(queue, argument);
 			unneeded = queue.takeUnneededContender();
 			needed = contenderIfNeeded(queue, queueKey);

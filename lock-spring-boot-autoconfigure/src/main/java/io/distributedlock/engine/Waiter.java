@@ -18,8 +18,11 @@ import org.springframework.util.Assert;
 /**
  * A caller that wants a lock, from its call until it gets a lease or gives up. Meanwhile,
  * it blocks its own thread or none.
+ * <p>
+ * The waiter is also the future of its outcome: the lease, or null if the lock is busy.
+ * Only the thread that has {@link #claim claimed} it completes it.
  */
-final class Waiter implements LockAttempt {
+final class Waiter extends CompletableFuture<@Nullable HeldLease> implements LockAttempt {
 
 	private static final AtomicIntegerFieldUpdater<Waiter> CLAIMED = AtomicIntegerFieldUpdater.newUpdater(Waiter.class,
 			"claimed");
@@ -45,11 +48,6 @@ final class Waiter implements LockAttempt {
 	 * Set by the thread that decides how this ends. The outcome follows at once.
 	 */
 	private volatile int claimed;
-
-	/**
-	 * The lease, or null if another owner holds the lock.
-	 */
-	private final CompletableFuture<@Nullable HeldLease> outcome = new CompletableFuture<>();
 
 	/**
 	 * The lease until the caller is woken with it, by the thread that has claimed this.
@@ -96,10 +94,6 @@ final class Waiter implements LockAttempt {
 
 	LockSpec spec() {
 		return this.spec;
-	}
-
-	boolean isReentrant() {
-		return this.spec.isReentrant();
 	}
 
 	/**
@@ -235,7 +229,7 @@ final class Waiter implements LockAttempt {
 	 * Wake the caller with its {@link #setLease lease}.
 	 */
 	void endWithLease() {
-		this.outcome.complete(lease());
+		complete(lease());
 	}
 
 	/**
@@ -243,14 +237,14 @@ final class Waiter implements LockAttempt {
 	 */
 	void endBusy(@Nullable SeenHolder holder) {
 		heldBy(holder);
-		this.outcome.complete(null);
+		complete(null);
 	}
 
 	/**
 	 * Wake the caller with an error. Only after {@link #claim()}.
 	 */
 	void fail(Throwable failure) {
-		this.outcome.completeExceptionally(failure);
+		completeExceptionally(failure);
 	}
 
 	/**
@@ -259,7 +253,7 @@ final class Waiter implements LockAttempt {
 	 */
 	boolean awaitEnd(long nanos) throws InterruptedException {
 		try {
-			this.outcome.get(Math.max(nanos, 0), TimeUnit.NANOSECONDS);
+			get(Math.max(nanos, 0), TimeUnit.NANOSECONDS);
 			return true;
 		}
 		catch (ExecutionException ex) {
@@ -270,25 +264,13 @@ final class Waiter implements LockAttempt {
 		}
 	}
 
-	boolean hasEnded() {
-		return this.outcome.isDone();
-	}
-
 	/**
 	 * Run an action when this has ended. It runs on the thread that ends this, so it must
 	 * not block.
 	 */
 	void whenEnded(Runnable action) {
-		CompletionStage<@Nullable HeldLease> end = this.outcome;
+		CompletionStage<@Nullable HeldLease> end = this;
 		end.whenComplete((lease, failure) -> action.run());
-	}
-
-	/**
-	 * Return the outcome. Blocks for a moment if another thread has claimed this but not
-	 * ended it yet.
-	 */
-	@Nullable HeldLease join() {
-		return this.outcome.join();
 	}
 
 	/**

@@ -171,7 +171,7 @@ final class Waits implements Contenders.Listener {
 		Waiter waiter = create(spec, null);
 		this.listeners.acquiring(waiter);
 		queueUp(waiter);
-		if (waiter.hasEnded()) {
+		if (waiter.isDone()) {
 			complete(future, waiter);
 			return;
 		}

@@ -47,6 +47,8 @@ public final class MemoryLockStore implements LockStore {
 	 */
 	private static final Duration TURN = Duration.ofMillis(200);
 
+	private static final CompletionStage<Boolean> RELEASED = completed(true);
+
 	/**
 	 * The locks by key. One thread at a time uses each of the maps.
 	 */
@@ -125,7 +127,7 @@ public final class MemoryLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<Boolean> release(LeaseRequest request) {
-		return completed(change(request.key(), request, this.releasing));
+		return change(request.key(), request, this.releasing) ? RELEASED : completed(false);
 	}
 
 	private boolean release(MemoryLock lock, LeaseRequest request, long now) {

@@ -5,8 +5,6 @@ import java.util.ArrayList;
 import java.util.List;
 
 import io.distributedlock.LockSpec;
-import io.distributedlock.engine.HeldLease.Grant;
-import io.distributedlock.store.LeaseRequest;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -126,7 +124,9 @@ class HeldLeaseTests {
 		LockSpec spec = LockSpec.of("k").withTtl(ttl).withRenew(true);
 		QueueKey queueKey = QueueKey.of(spec, LockSettings.defaults());
 		Waiter waiter = new Waiter(queueKey, spec, Thread.currentThread(), 0, 0);
-		return new HeldLease(waiter, new LeaseRequest("k", "owner", ttl), new Grant(1, 0, HandOver.NONE), 0);
+		HeldLease lease = new HeldLease(new Contender(queueKey, "owner", Duration.ZERO), 1, 0, 0);
+		lease.giveTo(waiter);
+		return lease;
 	}
 
 }
