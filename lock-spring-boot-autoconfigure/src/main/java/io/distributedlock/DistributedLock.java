@@ -55,8 +55,8 @@ public @interface DistributedLock {
 	// the parser.
 	//
 	// If callers with different values cannot share a lease, add it to QueueKey. A time
-	// needs its limit in LockAdvisorProperties. If properties cannot set the attribute,
-	// add it to ONLY_IN_CODE in LockAttributesTests instead of LockOverride.
+	// needs its limit in LockInterceptorConfiguration. If properties cannot set the
+	// attribute, add it to ONLY_IN_CODE in LockAttributesTests instead of LockOverride.
 
 	/**
 	 * A {@link #minHold()} for {@code @Scheduled} methods: long enough for only one

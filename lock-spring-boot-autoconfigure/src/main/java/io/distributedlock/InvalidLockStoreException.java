@@ -1,7 +1,7 @@
 package io.distributedlock;
 
 /**
- * The store of the locks is configured in a way that makes them unsafe, so the
+ * The store of the locks is missing, or its configuration is wrong or unsafe. The
  * application must not start.
  *
  * @since 1.0

@@ -98,9 +98,10 @@ final class BootRedisConnection {
 	 */
 	@Nullable RedisConfiguration staticMasterAndReplicas(LettuceConnectionFactory factory) {
 		DataRedisConnectionDetails details = details();
-		boolean tellsNone = factory.getClusterConfiguration() == null && factory.getSentinelConfiguration() == null
-				&& factory.getSocketConfiguration() == null && DEFAULT.equals(factory.getStandaloneConfiguration());
-		return (tellsNone && details != null
+		boolean revealsNoAddress = factory.getClusterConfiguration() == null
+				&& factory.getSentinelConfiguration() == null && factory.getSocketConfiguration() == null
+				&& DEFAULT.equals(factory.getStandaloneConfiguration());
+		return (revealsNoAddress && details != null
 				&& redis(details) instanceof RedisStaticMasterReplicaConfiguration masterReplica) ? masterReplica
 						: null;
 	}

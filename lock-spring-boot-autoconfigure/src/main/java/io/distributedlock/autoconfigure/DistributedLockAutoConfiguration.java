@@ -55,20 +55,12 @@ public final class DistributedLockAutoConfiguration {
 		LockSettings distributedLockSettings(DistributedLockProperties properties, Environment environment) {
 			PropertyCheck.duration("ttl", properties.getTtl(), LockSpec.MIN_TTL);
 			PropertyCheck.duration("wait-time", properties.getWaitTime(), Duration.ZERO);
-			if (properties.getMaxHold() != null) {
-				PropertyCheck.duration("max-hold", properties.getMaxHold(), LockSpec.MIN_TTL);
-			}
-			if (properties.getWarnHeldLongerThan() != null) {
-				PropertyCheck.duration("warn-held-longer-than", properties.getWarnHeldLongerThan(),
-						Duration.ofMillis(1));
-			}
+			PropertyCheck.optionalDuration("max-hold", properties.getMaxHold(), LockSpec.MIN_TTL);
+			PropertyCheck.optionalDuration("warn-held-longer-than", properties.getWarnHeldLongerThan(),
+					Duration.ofMillis(1));
 			PropertyCheck.duration("response-timeout", properties.getResponseTimeout(), Duration.ofMillis(1));
 			PropertyCheck.duration("release-timeout", properties.getReleaseTimeout(), Duration.ofMillis(1));
-			PropertyCheck.isTrue(
-					properties.getLocalHandovers() >= 0
-							&& properties.getLocalHandovers() <= LockSettings.MAX_LOCAL_HANDOVERS,
-					"local-handovers", properties.getLocalHandovers(),
-					"It must be from 0 to %d.".formatted(LockSettings.MAX_LOCAL_HANDOVERS));
+			PropertyCheck.range("local-handovers", properties.getLocalHandovers(), 0, LockSettings.MAX_LOCAL_HANDOVERS);
 			String application = environment.getProperty("spring.application.name");
 			return new LockSettings(
 					StringUtils.hasText(application) ? application : LockSettings.defaults().application(),

@@ -1,12 +1,15 @@
 package io.distributedlock.autoconfigure;
 
+import java.time.Duration;
 import java.util.List;
 
 import io.distributedlock.LockFailureHandler;
 import io.distributedlock.LockFailureListener;
 import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.interceptor.LockAutoProxyRegistrar;
+import io.distributedlock.interceptor.LockOverride;
 import io.distributedlock.interceptor.LockScopes;
 import io.distributedlock.interceptor.LockedBeansVerifier;
 
@@ -15,12 +18,15 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.SearchStrategy;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Role;
+import org.springframework.core.Ordered;
 import org.springframework.core.env.Environment;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -28,12 +34,17 @@ import org.springframework.util.function.SingletonSupplier;
  * <p>
  * The advisor is created together with the first beans of the application, before some of
  * their post-processors. It must not create other beans that early. So it gets the locks
- * later, and does not use the bean of the properties.
+ * later, and binds the properties itself instead of using their bean.
  */
 @Configuration(proxyBeanMethods = false)
 @Import(LockAutoProxyRegistrar.class)
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 class LockInterceptorConfiguration {
+
+	/**
+	 * Leaves room for the advisor of transactions around the lock.
+	 */
+	private static final int MIN_ORDER = Ordered.HIGHEST_PRECEDENCE + 1;
 
 	/**
 	 * Each context has its own advisor, even if its parent has one: keys refer to the
@@ -51,7 +62,7 @@ class LockInterceptorConfiguration {
 		SingletonSupplier<List<LockFailureListener>> listeners = SingletonSupplier
 			.of(() -> failureListeners.orderedStream().toList());
 		advisor.setFailureListeners(listeners::obtain);
-		LockAdvisorProperties.apply(environment, advisor);
+		applyProperties(environment, advisor);
 		return advisor;
 	}
 
@@ -63,6 +74,38 @@ class LockInterceptorConfiguration {
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static LockedBeansVerifier distributedLockVerifier(BeanFactory beanFactory, ObjectProvider<LockAdvisor> advisors) {
 		return new LockedBeansVerifier(beanFactory, advisors::stream);
+	}
+
+	private static void applyProperties(Environment environment, LockAdvisor advisor) {
+		if (Boolean.getBoolean("spring.aot.processing")) {
+			// Some properties are set only at run time, so they are checked then
+			advisor.setLenient(true);
+			return;
+		}
+		DistributedLockProperties properties = Binder.get(environment)
+			.bindOrCreate("distributed-lock", DistributedLockProperties.class);
+		PropertyCheck.isTrue(!properties.isMdc() || ClassUtils.isPresent("org.slf4j.MDC", null), "mdc", true,
+				"It needs SLF4J, which is not on the classpath.");
+		properties.getLocks().forEach(LockInterceptorConfiguration::checkOverride);
+		advisor.setOrder(Math.max(properties.getAdvisorOrder(), MIN_ORDER));
+		advisor.setLogContext(properties.isMdc());
+		advisor.setLenient(properties.getValidation() == DistributedLockProperties.Validation.WARN);
+		advisor.setOverrides(properties.getLocks());
+		if (OnRedlockNodesCondition.isPresent(environment)) {
+			advisor.setMaxTtl(properties.getRedlock().getMaxTtl());
+		}
+	}
+
+	private static void checkOverride(String name, LockOverride lock) {
+		String prefix = "locks.%s.".formatted(name);
+		PropertyCheck.optionalDuration(prefix + "ttl", lock.ttl(), LockSpec.MIN_TTL);
+		PropertyCheck.optionalDuration(prefix + "wait-time", lock.waitTime(), Duration.ZERO);
+		PropertyCheck.optionalDuration(prefix + "max-hold", lock.maxHold(), LockSpec.MIN_TTL);
+		PropertyCheck.optionalDuration(prefix + "min-hold", lock.minHold(), LockSpec.MIN_TTL);
+		Integer permits = lock.permits();
+		if (permits != null) {
+			PropertyCheck.range(prefix + "permits", permits, 1, LockSpec.MAX_PERMITS);
+		}
 	}
 
 }

@@ -2,6 +2,7 @@ package io.distributedlock.autoconfigure;
 
 import java.time.Duration;
 
+import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.autoconfigure.RedisConnectionSelector.Selection;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.redis.RedisLockStore;
@@ -95,7 +96,7 @@ final class LockStoreConfigurations {
 		@Lazy
 		@ConditionalOnMissingBean(LockStore.class)
 		LockStore distributedLockStore(DistributedLockProperties properties) {
-			throw new NoLockStoreException(
+			throw new InvalidLockStoreException(
 					"Locks are to be kept in Redis, but Spring Data Redis and Lettuce are not both on the classpath.",
 					"Add the dependency 'io.distributedlock:lock-spring-boot-starter' or "
 							+ "'org.springframework.boot:spring-boot-starter-data-redis' without excluding Lettuce, or set "

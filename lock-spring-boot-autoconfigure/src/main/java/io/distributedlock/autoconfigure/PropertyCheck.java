@@ -5,6 +5,7 @@ import java.time.temporal.ChronoUnit;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.redis.internal.LockKeys;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.boot.convert.DurationStyle;
@@ -14,12 +15,15 @@ import org.springframework.boot.convert.DurationStyle;
  */
 final class PropertyCheck {
 
-	/**
-	 * Prefix of all property names.
-	 */
-	static final String PREFIX = "distributed-lock.";
+	private static final String PREFIX = "distributed-lock.";
 
 	private PropertyCheck() {
+	}
+
+	static void optionalDuration(String name, @Nullable Duration value, Duration min) {
+		if (value != null) {
+			duration(name, value, min);
+		}
 	}
 
 	/**
@@ -32,6 +36,10 @@ final class PropertyCheck {
 		boolean valid = value.compareTo(min) >= 0 && value.compareTo(LockSpec.MAX_DURATION) <= 0;
 		isTrue(valid, name, value, "It must be from %s to %s.".formatted(DurationStyle.SIMPLE.print(min),
 				DurationStyle.SIMPLE.print(LockSpec.MAX_DURATION, ChronoUnit.DAYS)));
+	}
+
+	static void range(String name, int value, int min, int max) {
+		isTrue(value >= min && value <= max, name, value, "It must be from %d to %d.".formatted(min, max));
 	}
 
 	static void keyPrefix(String value) {

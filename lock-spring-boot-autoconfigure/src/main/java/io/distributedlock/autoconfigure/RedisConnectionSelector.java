@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.stream.Collectors;
 
+import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.redis.RedisConnectionSettings;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -47,7 +48,7 @@ final class RedisConnectionSelector {
 	/**
 	 * Select a Redis.
 	 * @param name the name of the connection factory, or null for no particular one
-	 * @throws NoLockStoreException if none can be used
+	 * @throws InvalidLockStoreException if none can be used
 	 */
 	Selection select(@Nullable String name) {
 		if (StringUtils.hasText(name)) {
@@ -63,7 +64,7 @@ final class RedisConnectionSelector {
 		catch (NoUniqueBeanDefinitionException ex) {
 			Collection<String> candidates = (ex.getBeanNamesFound() != null) ? ex.getBeanNamesFound() : List.of();
 			if (!this.boot.isConfigured()) {
-				throw new NoLockStoreException(
+				throw new InvalidLockStoreException(
 						"Locks are to be kept in Redis, but of %d RedisConnectionFactory beans none is primary: %s."
 							.formatted(candidates.size(), quoted(candidates)),
 						"Set 'spring.data.redis.*' to the Redis to use for locks, mark one of the beans with '@Primary', "
@@ -72,7 +73,7 @@ final class RedisConnectionSelector {
 			return configured("of %d RedisConnectionFactory beans none is primary".formatted(candidates.size()));
 		}
 		catch (NoSuchBeanDefinitionException ex) {
-			throw new NoLockStoreException(
+			throw new InvalidLockStoreException(
 					"Locks are to be kept in Redis, but there is no RedisConnectionFactory bean.",
 					"Add the dependency 'org.springframework.boot:spring-boot-starter-data-redis' and set "
 							+ "'spring.data.redis.*', or define a LettuceConnectionFactory bean, or set "
@@ -99,8 +100,8 @@ final class RedisConnectionSelector {
 				&& standard.getPort() == jedis.getPort();
 	}
 
-	private static NoLockStoreException noAddress(String reason) {
-		return new NoLockStoreException(
+	private static InvalidLockStoreException noAddress(String reason) {
+		return new InvalidLockStoreException(
 				"Locks are to be kept in Redis, but %s, and no address is configured for Lettuce.".formatted(reason),
 				"Set 'spring.data.redis.*' to the Redis to use for locks, for example 'spring.data.redis.host=localhost', "
 						+ "or set '%s' to the name of a LettuceConnectionFactory bean, ".formatted(PROPERTY)
@@ -136,7 +137,7 @@ final class RedisConnectionSelector {
 		if (!this.beanFactory.containsBean(name)) {
 			List<String> candidates = Arrays.asList(BeanFactoryUtils
 				.beanNamesForTypeIncludingAncestors(this.beanFactory, RedisConnectionFactory.class));
-			throw new NoLockStoreException(
+			throw new InvalidLockStoreException(
 					"The property '%s' is '%s', but there is no bean of that name.".formatted(PROPERTY, name),
 					"Set '%s' to the name of a LettuceConnectionFactory bean%s, or remove it to use the only or primary one."
 						.formatted(PROPERTY, candidates.isEmpty() ? "" : " (there is " + quoted(candidates) + ")"));
@@ -145,7 +146,7 @@ final class RedisConnectionSelector {
 		if (withoutProxy(bean) instanceof LettuceConnectionFactory lettuce) {
 			return new Selection(name, settings(lettuce));
 		}
-		throw new NoLockStoreException(
+		throw new InvalidLockStoreException(
 				"The property '%s' is '%s', but that bean is a '%s' and not a LettuceConnectionFactory."
 					.formatted(PROPERTY, name, bean.getClass().getName()),
 				"Set '%s' to the name of a LettuceConnectionFactory bean, or remove it to use 'spring.data.redis.*'."

@@ -1,12 +1,24 @@
 package io.distributedlock.autoconfigure;
 
+import java.net.URI;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
 
+import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.redis.redlock.NodeSettings;
 import io.distributedlock.redis.redlock.RedlockLockStore;
 import io.distributedlock.redis.redlock.RedlockSettings;
 import io.distributedlock.store.LockStore;
 import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisCredentials;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.SslOptions;
+import io.lettuce.core.StaticCredentialsProvider;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -16,6 +28,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
+import org.springframework.util.StringUtils;
 
 /**
  * Locks on a quorum of Redis nodes, if any are configured.
@@ -25,26 +38,116 @@ import org.springframework.context.annotation.Lazy;
 @Conditional(OnRedlockNodesCondition.class)
 class RedlockLockStoreConfiguration {
 
+	private static final String NODES = "distributed-lock.redlock.nodes";
+
+	private static final int MIN_NODES = 3;
+
 	@Bean(LockStoreConfigurations.BEAN_NAME)
 	@Lazy
 	@ConditionalOnMissingBean(LockStore.class)
 	RedlockLockStore distributedLockStore(DistributedLockProperties properties, ObjectProvider<SslBundles> sslBundles) {
 		PropertyCheck.keyPrefix(properties.getKeyPrefix());
 		RedlockProperties redlock = properties.getRedlock();
-		Duration nodeTimeout = redlock.getNodeTimeout();
-		if (nodeTimeout != null) {
-			PropertyCheck.duration("redlock.node-timeout", nodeTimeout, Duration.ofMillis(1));
-		}
+		PropertyCheck.optionalDuration("redlock.node-timeout", redlock.getNodeTimeout(), Duration.ofMillis(1));
 		PropertyCheck.duration("redlock.connect-timeout", redlock.getConnectTimeout(), Duration.ofMillis(1));
 		PropertyCheck.duration("redlock.max-ttl", redlock.getMaxTtl(), LockSpec.MIN_TTL);
 		PropertyCheck.duration("redlock.fence-ttl", redlock.getFenceTtl(), Duration.ofMillis(1));
 		PropertyCheck.duration("redlock.max-clock-skew", redlock.getMaxClockSkew(), Duration.ofMillis(1));
 		PropertyCheck.isTrue(properties.getTtl().compareTo(redlock.getMaxTtl()) <= 0, "ttl", properties.getTtl(),
 				"It must not be above 'distributed-lock.redlock.max-ttl'.");
-		return new RedlockLockStore(new RedlockServers(redlock, sslBundles).get(),
-				new RedlockSettings(properties.getKeyPrefix(), nodeTimeout, redlock.getConnectTimeout(),
+		return new RedlockLockStore(nodes(redlock, sslBundles),
+				new RedlockSettings(properties.getKeyPrefix(), redlock.getNodeTimeout(), redlock.getConnectTimeout(),
 						redlock.getMaxTtl(), redlock.isNodesPersistEveryWrite(), redlock.getFenceTtl(),
 						redlock.getMaxClockSkew()));
+	}
+
+	/**
+	 * Read the nodes. Error messages must not contain their passwords.
+	 * @throws InvalidLockStoreException if they cannot form a quorum
+	 */
+	private static List<NodeSettings> nodes(RedlockProperties redlock, ObjectProvider<SslBundles> sslBundles) {
+		List<NodeSettings> nodes = new ArrayList<>();
+		for (int i = 0; i < redlock.getNodes().size(); i++) {
+			nodes.add(node(redlock, i, sslBundles));
+		}
+		Set<String> addresses = new LinkedHashSet<>();
+		for (NodeSettings node : nodes) {
+			if (!addresses.add(node.address())) {
+				throw new InvalidLockStoreException("The property '%s' names the node %s twice.".formatted(NODES, node),
+						"Give each node a server of its own.");
+			}
+		}
+		if (nodes.size() < MIN_NODES || nodes.size() % 2 == 0) {
+			throw new InvalidLockStoreException(
+					"The property '%s' names %d nodes%s.".formatted(NODES, nodes.size(),
+							addresses.isEmpty() ? "" : ": " + String.join(", ", addresses)),
+					"Name an odd number of nodes, at least three. An even number tolerates no more failures.");
+		}
+		return nodes;
+	}
+
+	private static NodeSettings node(RedlockProperties redlock, int index, ObjectProvider<SslBundles> sslBundles) {
+		RedlockProperties.Node node = redlock.getNodes().get(index);
+		String name = "%s[%d]".formatted(NODES, index);
+		String text = node.getUri();
+		if (!StringUtils.hasText(text)) {
+			throw new InvalidLockStoreException("The property '%s' has no URI.".formatted(name),
+					"Set it to the URI of a node.");
+		}
+		RedisURI uri;
+		boolean hasCredentials;
+		try {
+			hasCredentials = URI.create(text).getRawUserInfo() != null;
+			uri = RedisURI.create(text);
+		}
+		catch (IllegalArgumentException ex) {
+			throw notARedisUri(name);
+		}
+		if (!uri.getSentinels().isEmpty() || (uri.getHost() == null && uri.getSocket() == null)) {
+			throw notARedisUri(name);
+		}
+		chooseCredentials(uri, hasCredentials, node, redlock);
+		String bundle = (node.getSslBundle() != null) ? node.getSslBundle() : redlock.getSslBundle();
+		SslOptions sslOptions = SslOptions.create();
+		if (StringUtils.hasText(bundle)) {
+			uri.setSsl(true);
+			sslOptions = BootRedisConnection.sslOptions(sslBundles.getObject().getBundle(bundle));
+		}
+		String prefix = "redlock.nodes[%d].".formatted(index);
+		PropertyCheck.optionalDuration(prefix + "node-timeout", node.getNodeTimeout(), Duration.ofMillis(1));
+		PropertyCheck.optionalDuration(prefix + "connect-timeout", node.getConnectTimeout(), Duration.ofMillis(1));
+		return new NodeSettings(uri, sslOptions, node.getNodeTimeout(), node.getConnectTimeout());
+	}
+
+	private static InvalidLockStoreException notARedisUri(String name) {
+		return new InvalidLockStoreException("The property '%s' is not the URI of a Redis node.".formatted(name),
+				"Write it as 'redis://host:port' or 'redis://user:password@host:port', with 'rediss' for TLS, and "
+						+ "percent-encode special characters of user and password.");
+	}
+
+	private static void chooseCredentials(RedisURI uri, boolean hasCredentials, RedlockProperties.Node node,
+			RedlockProperties redlock) {
+		if (StringUtils.hasText(node.getPassword())) {
+			setCredentials(uri, node.getUsername(), node.getPassword());
+		}
+		else if (hasCredentials) {
+			setCredentials(uri, uri.getCredentialsProvider().resolveCredentials().block());
+		}
+		else if (StringUtils.hasText(redlock.getPassword())) {
+			setCredentials(uri, redlock.getUsername(), redlock.getPassword());
+		}
+	}
+
+	private static void setCredentials(RedisURI uri, @Nullable String username, String password) {
+		setCredentials(uri, RedisCredentials.just(StringUtils.hasText(username) ? username : null, password));
+	}
+
+	/**
+	 * Lettuce sometimes rejects the first command on a connection if its credentials are
+	 * not static.
+	 */
+	private static void setCredentials(RedisURI uri, @Nullable RedisCredentials credentials) {
+		uri.setCredentialsProvider(new StaticCredentialsProvider(credentials));
 	}
 
 }

@@ -1,5 +1,6 @@
 package io.distributedlock.autoconfigure;
 
+import io.distributedlock.InvalidLockStoreException;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.SpringBootVersion;
@@ -19,7 +20,7 @@ final class SpringBootVersionCheck implements ApplicationContextInitializer<Conf
 
 	static void check(@Nullable String version) {
 		if (version != null && version.matches("[1-3]\\..*")) {
-			throw new NoLockStoreException(
+			throw new InvalidLockStoreException(
 					"lock-spring-boot-starter needs Spring Boot 4.0 or later, and this application uses %s."
 						.formatted(version),
 					"Upgrade Spring Boot, or remove lock-spring-boot-starter.");

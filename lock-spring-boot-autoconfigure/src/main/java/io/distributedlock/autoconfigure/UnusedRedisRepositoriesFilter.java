@@ -61,11 +61,11 @@ final class UnusedRedisRepositoriesFilter implements AutoConfigurationImportFilt
 		boolean[] matches = new boolean[autoConfigurations.length];
 		Arrays.fill(matches, true);
 		int redis = Arrays.asList(autoConfigurations).indexOf(REDIS_REPOSITORIES);
-		if (redis >= 0 && ClassUtils.isPresent(RedisRepositories.ENTITY, getClass().getClassLoader())
+		if (redis >= 0 && ClassUtils.isPresent(RepositoryScanner.REDIS_HASH, getClass().getClassLoader())
 				&& this.beanFactory != null && this.environment != null
 				&& !this.environment.containsProperty(PROPERTY)) {
-			List<Class<?>> repositories = new RedisRepositories(this.environment, this.beanFactory).findAll();
-			matches[redis] = repositories.isEmpty() || repositories.stream().anyMatch(RedisRepositories::isOfRedis);
+			List<Class<?>> repositories = new RepositoryScanner(this.environment, this.beanFactory).findAll();
+			matches[redis] = repositories.isEmpty() || repositories.stream().anyMatch(RepositoryScanner::isOfRedis);
 		}
 		return matches;
 	}
@@ -73,13 +73,13 @@ final class UnusedRedisRepositoriesFilter implements AutoConfigurationImportFilt
 	/**
 	 * Finds the repositories of an application in the packages that Spring Boot scans.
 	 */
-	private static final class RedisRepositories extends ClassPathScanningCandidateComponentProvider {
+	private static final class RepositoryScanner extends ClassPathScanningCandidateComponentProvider {
 
-		static final String ENTITY = "org.springframework.data.redis.core.RedisHash";
+		static final String REDIS_HASH = "org.springframework.data.redis.core.RedisHash";
 
 		private final ConfigurableListableBeanFactory beanFactory;
 
-		RedisRepositories(Environment environment, ConfigurableListableBeanFactory beanFactory) {
+		RepositoryScanner(Environment environment, ConfigurableListableBeanFactory beanFactory) {
 			super(false, environment);
 			this.beanFactory = beanFactory;
 			addIncludeFilter(new AssignableTypeFilter(Repository.class));
@@ -96,7 +96,7 @@ final class UnusedRedisRepositoriesFilter implements AutoConfigurationImportFilt
 				.map(this.beanFactory::getBeanDefinition)
 				.filter(AnnotatedBeanDefinition.class::isInstance)
 				.map((definition) -> ((AnnotatedBeanDefinition) definition).getMetadata())
-				.flatMap(RedisRepositories::packages)
+				.flatMap(RepositoryScanner::packages)
 				.distinct()
 				.flatMap((each) -> findCandidateComponents(each).stream())
 				.<Class<?>>map((repository) -> ClassUtils.resolveClassName(

@@ -14,7 +14,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
- * Tests for {@link LockAdvisorProperties}.
+ * Tests for the properties that {@link LockInterceptorConfiguration} binds.
  */
 class LockAdvisorPropertiesTests {
 

@@ -1,5 +1,6 @@
 package io.distributedlock.autoconfigure;
 
+import io.distributedlock.InvalidLockStoreException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -19,7 +20,8 @@ class SpringBootVersionCheckTests {
 
 	@Test
 	void refusesAnOlderSpringBootInOneSentence() {
-		assertThatExceptionOfType(NoLockStoreException.class).isThrownBy(() -> SpringBootVersionCheck.check("3.5.6"))
+		assertThatExceptionOfType(InvalidLockStoreException.class)
+			.isThrownBy(() -> SpringBootVersionCheck.check("3.5.6"))
 			.satisfies((ex) -> assertThat(ex.getProblem()).isEqualTo(
 					"lock-spring-boot-starter needs Spring Boot 4.0 or later, and this application uses 3.5.6."));
 	}

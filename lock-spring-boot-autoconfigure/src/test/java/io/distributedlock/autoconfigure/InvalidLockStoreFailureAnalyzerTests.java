@@ -1,5 +1,6 @@
 package io.distributedlock.autoconfigure;
 
+import io.distributedlock.InvalidLockStoreException;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.BeanCreationException;
@@ -8,13 +9,13 @@ import org.springframework.boot.diagnostics.FailureAnalysis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for {@link NoLockStoreFailureAnalyzer}.
+ * Tests for {@link InvalidLockStoreFailureAnalyzer}.
  */
-class NoLockStoreFailureAnalyzerTests {
+class InvalidLockStoreFailureAnalyzerTests {
 
 	@Test
 	void tellsTheProblemAndWhatToDo() {
-		NoLockStoreException cause = new NoLockStoreException("The problem.", "Do this.");
+		InvalidLockStoreException cause = new InvalidLockStoreException("The problem.", "Do this.");
 		FailureAnalysis analysis = FailureAnalyses.analyze(new BeanCreationException("store", "failed", cause));
 		assertThat(analysis.getDescription()).isEqualTo("The problem.");
 		assertThat(analysis.getAction()).isEqualTo("Do this.");
