@@ -56,14 +56,12 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 		List<LockLease> held = new ArrayList<>(specs.size());
 		try {
 			for (LockSpec spec : inOrder(specs)) {
-				Duration elapsed = Duration.ofNanos(System.nanoTime() - start);
-				held.add(operations.acquire(held.isEmpty() ? spec : spec.withWaitTime(rest(spec, elapsed))));
+				held.add(operations.acquire(held.isEmpty() ? spec : withRemainingWait(spec, start)));
 			}
 			return of(held);
 		}
 		catch (LockNotAcquiredException ex) {
-			LockNotAcquiredException failure = new LockNotAcquiredException(ex.getKey(),
-					Duration.ofNanos(System.nanoTime() - start), ex.getHolder());
+			LockNotAcquiredException failure = withTotalWait(ex, start);
 			awaitAll(discardAll(held), failure);
 			throw failure;
 		}
@@ -80,13 +78,24 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 		return byKey.values();
 	}
 
-	static @Nullable Duration rest(LockSpec spec, Duration elapsed) {
+	/**
+	 * Shorten the wait time of a lock by the time that the earlier locks took.
+	 */
+	static LockSpec withRemainingWait(LockSpec spec, long start) {
 		Duration waitTime = spec.waitTime();
 		if (waitTime == null) {
-			return null;
+			return spec;
 		}
-		Duration rest = waitTime.minus(elapsed);
-		return rest.isNegative() ? Duration.ZERO : rest;
+		Duration remaining = waitTime.minusNanos(System.nanoTime() - start);
+		return spec.withWaitTime(remaining.isNegative() ? Duration.ZERO : remaining);
+	}
+
+	/**
+	 * Report the wait for all locks, not only for the busy one.
+	 */
+	static LockNotAcquiredException withTotalWait(LockNotAcquiredException busy, long start) {
+		return new LockNotAcquiredException(busy.getKey(), Duration.ofNanos(System.nanoTime() - start),
+				busy.getHolder());
 	}
 
 	/**

@@ -138,7 +138,7 @@ public interface LockOperations {
 	 * exceptions of {@link #acquireAll(Collection)}
 	 */
 	default CompletableFuture<LockLeases> acquireAllAsync(Collection<LockSpec> specs) {
-		return new AsyncLeases(this, specs).start();
+		return new AsyncAcquireAll(this, specs).start();
 	}
 
 	/**

@@ -1,6 +1,5 @@
 package io.distributedlock;
 
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -11,10 +10,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Acquires several locks one after the other without blocking, all of them or none. If a
- * caller cancels or completes this future first, the wait ends, and the locks that were
+ * caller cancels or completes the result first, the wait ends, and the locks that were
  * acquired until then are released.
  */
-final class AsyncLeases extends CompletableFuture<LockLeases> {
+final class AsyncAcquireAll {
+
+	private final CompletableFuture<LockLeases> result = new CompletableFuture<>();
 
 	private final LockOperations operations;
 
@@ -29,7 +30,7 @@ final class AsyncLeases extends CompletableFuture<LockLeases> {
 
 	private volatile @Nullable CompletableFuture<LockLease> current;
 
-	AsyncLeases(LockOperations operations, Collection<LockSpec> specs) {
+	AsyncAcquireAll(LockOperations operations, Collection<LockSpec> specs) {
 		this.operations = operations;
 		this.specs = List.copyOf(LockLeases.inOrder(specs));
 		if (this.specs.isEmpty()) {
@@ -38,16 +39,18 @@ final class AsyncLeases extends CompletableFuture<LockLeases> {
 		this.held = new ArrayList<>(this.specs.size());
 	}
 
-	AsyncLeases start() {
+	CompletableFuture<LockLeases> start() {
 		acquireMissing();
-		return this;
+		CompletionStage<LockLeases> ended = this.result;
+		ended.whenComplete((leases, failure) -> cancelWait());
+		return this.result;
 	}
 
 	private void acquireMissing() {
 		while (this.held.size() < this.specs.size()) {
 			CompletableFuture<LockLease> next = acquireNext();
 			this.current = next;
-			if (isDone()) {
+			if (this.result.isDone()) {
 				next.cancel(true);
 			}
 			if (!next.isDone()) {
@@ -58,7 +61,7 @@ final class AsyncLeases extends CompletableFuture<LockLeases> {
 				return;
 			}
 		}
-		if (!super.complete(LockLeases.of(this.held))) {
+		if (!this.result.complete(LockLeases.of(this.held))) {
 			LockLeases.discardAll(this.held);
 		}
 	}
@@ -74,8 +77,7 @@ final class AsyncLeases extends CompletableFuture<LockLeases> {
 
 	private LockSpec nextSpec() {
 		LockSpec spec = this.specs.get(this.held.size());
-		return this.held.isEmpty() ? spec
-				: spec.withWaitTime(LockLeases.rest(spec, Duration.ofNanos(System.nanoTime() - this.start)));
+		return this.held.isEmpty() ? spec : LockLeases.withRemainingWait(spec, this.start);
 	}
 
 	private void follow(CompletionStage<LockLease> next) {
@@ -87,49 +89,33 @@ final class AsyncLeases extends CompletableFuture<LockLeases> {
 	}
 
 	/**
-	 * Take a lease.
+	 * Keep a lease, or release all if the wait has failed or the caller has given up.
 	 * @return whether to continue
 	 */
 	private boolean take(@Nullable LockLease lease, @Nullable Throwable failure) {
 		if (lease != null) {
 			this.held.add(lease);
 		}
-		if (failure == null && !isDone()) {
+		if (failure == null && !this.result.isDone()) {
 			return true;
 		}
 		CompletionStage<?> discarded = LockLeases.allOf(LockLeases.discardAll(this.held));
 		if (failure != null) {
-			discarded.whenComplete((ignored, unexpected) -> super.completeExceptionally(ofAll(failure)));
+			discarded.whenComplete((ignored, unexpected) -> fail(failure));
 		}
 		return false;
 	}
 
-	private Throwable ofAll(Throwable failure) {
-		return (failure instanceof LockNotAcquiredException busy) ? new LockNotAcquiredException(busy.getKey(),
-				Duration.ofNanos(System.nanoTime() - this.start), busy.getHolder()) : failure;
+	private void fail(Throwable failure) {
+		this.result.completeExceptionally((failure instanceof LockNotAcquiredException busy)
+				? LockLeases.withTotalWait(busy, this.start) : failure);
 	}
 
-	@Override
-	public boolean cancel(boolean mayInterruptIfRunning) {
-		return super.cancel(mayInterruptIfRunning) && giveUp();
-	}
-
-	@Override
-	public boolean complete(LockLeases value) {
-		return super.complete(value) && giveUp();
-	}
-
-	@Override
-	public boolean completeExceptionally(Throwable failure) {
-		return super.completeExceptionally(failure) && giveUp();
-	}
-
-	private boolean giveUp() {
-		CompletableFuture<LockLease> given = this.current;
-		if (given != null) {
-			given.cancel(true);
+	private void cancelWait() {
+		CompletableFuture<LockLease> wait = this.current;
+		if (wait != null) {
+			wait.cancel(true);
 		}
-		return true;
 	}
 
 }
