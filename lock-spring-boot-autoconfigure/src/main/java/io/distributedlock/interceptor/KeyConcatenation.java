@@ -23,6 +23,10 @@ import org.springframework.expression.spel.ast.Ternary;
  * "null", and accepts any text of an object. This one checks each part like a whole key,
  * and escapes the separator wherever it occurs inside the part before it, so different
  * parts make different keys.
+ * <p>
+ * SpEL has no hook for this: it joins texts without asking the
+ * {@code OperatorOverloader}. The children of a node cannot be replaced either, so the
+ * nodes above a {@code +} are copied.
  */
 final class KeyConcatenation extends SpelNodeImpl {
 

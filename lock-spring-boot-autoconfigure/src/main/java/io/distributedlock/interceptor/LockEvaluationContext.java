@@ -25,6 +25,9 @@ import org.springframework.expression.spel.support.StandardTypeLocator;
  * The context of a key expression during one call: the arguments and the call itself.
  * Everything else is shared. An unknown variable is an error and not null, and nothing
  * can be assigned.
+ * <p>
+ * A {@link StandardEvaluationContext} with {@code applyDelegatesTo} would need less code,
+ * but would create a map and copy the lists of accessors and resolvers in each call.
  */
 final class LockEvaluationContext implements EvaluationContext {
 

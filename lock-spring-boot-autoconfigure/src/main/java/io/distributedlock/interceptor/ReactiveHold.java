@@ -44,7 +44,7 @@ final class ReactiveHold {
 	/**
 	 * Null until the first subscription of a scope has acquired the lock.
 	 */
-	private @Nullable RootLease lease;
+	private @Nullable RootLease root;
 
 	/**
 	 * The number of inner holds.
@@ -62,10 +62,10 @@ final class ReactiveHold {
 
 	private boolean ended;
 
-	private ReactiveHold(@Nullable ReactiveHold outer, @Nullable LockSpec spec, @Nullable RootLease lease) {
+	private ReactiveHold(@Nullable ReactiveHold outer, @Nullable LockSpec spec, @Nullable RootLease root) {
 		this.outer = outer;
 		this.spec = spec;
-		this.lease = lease;
+		this.root = root;
 	}
 
 	/**
@@ -83,20 +83,20 @@ final class ReactiveHold {
 	}
 
 	/**
-	 * Return the lease of a subscription.
+	 * Return the lease that this hold shares with its outer and inner holds.
 	 */
-	synchronized RootLease lease() {
-		if (this.lease == null) {
+	synchronized RootLease root() {
+		if (this.root == null) {
 			throw new IllegalStateException("A scope has no lease of its own");
 		}
-		return this.lease;
+		return this.root;
 	}
 
 	/**
 	 * Return the lease for the method of a subscription, which may release it.
 	 */
 	LockLease ownLease() {
-		return new SubscriptionLease(this, lease().lease());
+		return new SubscriptionLease(this, root().lease());
 	}
 
 	/**
@@ -122,9 +122,9 @@ final class ReactiveHold {
 			ended = this.ended;
 			if (!ended) {
 				checkReentrant(spec);
-				if (this.lease != null && (this.inner == 0 || (mayEnter(spec) && onlyReadersWait()))) {
+				if (this.root != null && (this.inner == 0 || (mayEnter(spec) && onlyReadersWait()))) {
 					addInner(spec);
-					free = this.lease.lease();
+					free = this.root.lease();
 				}
 			}
 		}
@@ -141,7 +141,7 @@ final class ReactiveHold {
 
 	private boolean mayEnter(LockSpec next) {
 		// A writer that finds a shared lease must not wait: enter() refuses it
-		boolean shared = this.lease != null && this.lease.permits() == Integer.MAX_VALUE;
+		boolean shared = this.root != null && this.root.permits() == Integer.MAX_VALUE;
 		return this.inner == 0 || shared || (this.innerAreReaders && isReader(next));
 	}
 
@@ -161,7 +161,7 @@ final class ReactiveHold {
 	private void checkReentrant(LockSpec inner) {
 		// Other readers may run beside this one, even inside an exclusive lease
 		boolean insideReader = this.spec != null && isReader(this.spec);
-		if ((insideReader && !isReader(inner)) || (this.lease != null && inner.permits() < this.lease.permits())) {
+		if ((insideReader && !isReader(inner)) || (this.root != null && inner.permits() < this.root.permits())) {
 			throw LockAlreadyHeldException.shared(inner.key());
 		}
 		if (this.spec != null && !this.left && !(this.spec.isReentrant() && inner.isReentrant())) {
@@ -206,7 +206,7 @@ final class ReactiveHold {
 	boolean has(LockLease acquired) {
 		boolean here;
 		synchronized (this) {
-			here = this.lease != null && this.lease.lease() == acquired;
+			here = this.root != null && this.root.lease() == acquired;
 		}
 		return here || (this.outer != null && this.outer.has(acquired));
 	}
@@ -224,12 +224,12 @@ final class ReactiveHold {
 		RootLease current;
 		boolean first;
 		synchronized (this) {
-			first = keep && !this.ended && this.lease == null;
+			first = keep && !this.ended && this.root == null;
 			if (first) {
-				this.lease = new RootLease(acquired, spec);
+				this.root = new RootLease(acquired, spec);
 				addInner(spec);
 			}
-			current = this.ended ? null : this.lease;
+			current = this.ended ? null : this.root;
 		}
 		// A lock with several holders may have been granted once more
 		if (current == null || (current.lease() != acquired && current.permits() > 1)) {
@@ -241,9 +241,7 @@ final class ReactiveHold {
 		}
 		else if (acquired.isHeld() && spec.permits() >= current.permits()) {
 			if (first) {
-				// Others that wait in the store may be behind a writer that waits for
-				// this
-				// hold
+				// In the store, others may be behind a writer that waits for this hold
 				passOn(false);
 			}
 			return new ReactiveHold(this, spec, current);
@@ -283,7 +281,7 @@ final class ReactiveHold {
 				return CompletableFuture.completedStage(this.outcome);
 			}
 			this.left = true;
-			current = this.lease;
+			current = this.root;
 		}
 		if (used && current != null) {
 			current.use();
@@ -312,7 +310,7 @@ final class ReactiveHold {
 			RootLease current;
 			Waiting next;
 			synchronized (this) {
-				current = this.lease;
+				current = this.root;
 				Waiting first = this.waiting.peek();
 				next = (current != null && first != null && mayEnter(first.spec())) ? this.waiting.poll() : null;
 				if (next == null) {

@@ -263,7 +263,7 @@ final class SubscriptionLocks {
 
 	private Map<String, ReactiveHold> byKey(Map<String, ReactiveHold> others) {
 		Map<String, ReactiveHold> byKey = new HashMap<>(others);
-		heldNow().forEach((hold) -> byKey.put(hold.lease().lease().key(), hold));
+		heldNow().forEach((hold) -> byKey.put(hold.root().lease().key(), hold));
 		return byKey;
 	}
 
@@ -279,14 +279,14 @@ final class SubscriptionLocks {
 	void onLost(Consumer<LockLostException> reaction) {
 		List<ReactiveHold> holds = heldNow();
 		for (ReactiveHold hold : holds) {
-			String key = hold.lease().lease().key();
+			String key = hold.root().lease().key();
 			if (this.call.endsWhenLost(key)) {
-				hold.lease().onLost(this, () -> reaction.accept(LockedCall.lost(key)));
+				hold.root().onLost(this, () -> reaction.accept(LockedCall.lost(key)));
 			}
 		}
 		if (this.held.get() == null) {
 			// Released meanwhile, perhaps before the reactions were registered
-			holds.forEach((hold) -> hold.lease().forget(this));
+			holds.forEach((hold) -> hold.root().forget(this));
 		}
 	}
 
@@ -314,7 +314,7 @@ final class SubscriptionLocks {
 	private CompletionStage<?> leaveAll(List<ReactiveHold> holds, boolean used) {
 		CompletableFuture<?>[] left = new CompletableFuture<?>[holds.size()];
 		for (int i = holds.size() - 1; i >= 0; i--) {
-			holds.get(i).lease().forget(this);
+			holds.get(i).root().forget(this);
 			left[i] = holds.get(i).leave(used).toCompletableFuture();
 		}
 		return CompletableFuture.allOf(left);
