@@ -88,7 +88,7 @@ public class LeaseLock implements Lock {
 			if (!ex.isShared()) {
 				throw ex;
 			}
-			// As the JDK does. The other methods would have to wait for this very thread
+			// As in the JDK. The other methods throw: the thread would wait for itself
 			return false;
 		}
 	}

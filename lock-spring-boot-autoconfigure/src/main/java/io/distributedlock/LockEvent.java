@@ -30,7 +30,7 @@ public sealed interface LockEvent {
 	 * A lock was acquired.
 	 *
 	 * @param key the key of the lock
-	 * @param name the name of the lock site
+	 * @param name the name of the lock
 	 * @param fencingToken the fencing token
 	 * @param waited how long it took
 	 */
@@ -47,7 +47,7 @@ public sealed interface LockEvent {
 	 * A caller waits or gives up, because another caller holds the lock.
 	 *
 	 * @param key the key of the lock
-	 * @param name the name of the lock site
+	 * @param name the name of the lock
 	 */
 	record Contended(String key, String name) implements LockEvent {
 
@@ -62,7 +62,7 @@ public sealed interface LockEvent {
 	 * A lock was released by its holder.
 	 *
 	 * @param key the key of the lock
-	 * @param name the name of the lock site
+	 * @param name the name of the lock
 	 * @param fencingToken the fencing token
 	 * @param held how long it was held
 	 * @param outcome {@link ReleaseOutcome#RELEASED}, {@link ReleaseOutcome#KEPT} if the
@@ -84,7 +84,7 @@ public sealed interface LockEvent {
 	 * A lock was lost. Other callers may hold it while the body still runs.
 	 *
 	 * @param key the key of the lock
-	 * @param name the name of the lock site
+	 * @param name the name of the lock
 	 * @param fencingToken the fencing token
 	 * @param held how long it was held
 	 * @param reason why it was lost

@@ -60,7 +60,7 @@ final class EventInterest {
 
 	/**
 	 * Return whether a listener that does not exist yet will support an event. If its
-	 * class does not tell, it is taken to support all.
+	 * class declares no event type, assume that it supports all.
 	 */
 	private static boolean supports(@Nullable Class<?> listener, ResolvableType event) {
 		if (listener == null) {

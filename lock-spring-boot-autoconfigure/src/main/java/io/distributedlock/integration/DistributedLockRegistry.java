@@ -60,10 +60,10 @@ public final class DistributedLockRegistry
 	 */
 	@Override
 	public DistributedLock obtain(Object lockKey) {
-		return lock(lockKey);
+		return registryLock(lockKey);
 	}
 
-	private RegistryLock lock(Object lockKey) {
+	private RegistryLock registryLock(Object lockKey) {
 		Assert.notNull(lockKey, "'lockKey' must not be null");
 		LockSpec wanted = this.spec.withKey(text(lockKey));
 		int slot = wanted.key().hashCode() & (this.recent.length - 1);
@@ -110,7 +110,7 @@ public final class DistributedLockRegistry
 	 */
 	@Override
 	public void renewLock(Object lockKey, Duration ttl) {
-		lock(lockKey).renew(ttl);
+		registryLock(lockKey).renew(ttl);
 	}
 
 	@Override

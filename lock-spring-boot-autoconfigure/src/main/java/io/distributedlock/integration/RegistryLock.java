@@ -39,8 +39,8 @@ final class RegistryLock extends LeaseLock implements DistributedLock {
 	/**
 	 * Release the lock.
 	 * @throws IllegalStateException if the current thread has not locked it
-	 * @throws ConcurrentModificationException if the lock was lost before this, the last
-	 * release of it
+	 * @throws ConcurrentModificationException if this is the last release, and the lock
+	 * was already lost
 	 */
 	@Override
 	public void unlock() {

@@ -14,9 +14,9 @@ import io.distributedlock.engine.LockListener;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys with the most recent waiting time of all callers of this instance. This is a
- * bounded sketch of {@value #CAPACITY} keys: a new key replaces the one with the least
- * waiting time, and takes over that time as its possible error (the <em>space-saving</em>
+ * The keys that callers of this instance have recently waited for most. This is a bounded
+ * sketch of {@value #CAPACITY} keys: a new key replaces the one with the least waiting
+ * time, and takes over that time as its possible error (the <em>space-saving</em>
  * algorithm of Metwally, Agrawal and El Abbadi). A key with more than a
  * {@value #CAPACITY}th of all waiting time is always in it.
  * <p>
@@ -55,21 +55,23 @@ public final class HotKeys implements LockListener {
 
 	@Override
 	public void acquired(LockAttempt attempt, LockHold hold, Duration waited) {
-		if (attempt.isContended()) {
-			add(attempt.key(), attempt.name(), waited);
-		}
+		addIfContended(attempt, waited);
 	}
 
 	@Override
 	public void notAcquired(LockAttempt attempt, @Nullable LockException failure, Duration waited) {
-		if (attempt.isContended()) {
-			add(attempt.key(), attempt.name(), waited);
-		}
+		addIfContended(attempt, waited);
 	}
 
 	@Override
 	public void entered(LockAttempt attempt, Duration waited) {
-		notAcquired(attempt, null, waited);
+		addIfContended(attempt, waited);
+	}
+
+	private void addIfContended(LockAttempt attempt, Duration waited) {
+		if (attempt.isContended()) {
+			add(attempt.key(), attempt.name(), waited);
+		}
 	}
 
 	private synchronized void add(String fullKey, String name, Duration waited) {
@@ -127,7 +129,7 @@ public final class HotKeys implements LockListener {
 	 * A key and its recent waiting time.
 	 *
 	 * @param key the key, cut if it is very long
-	 * @param name the name of a lock site with that key
+	 * @param name the name of a lock with that key
 	 * @param waited the recent waiting time of all callers together
 	 * @param error how much of that time may belong to other keys
 	 * @param waits about how many callers have waited

@@ -62,7 +62,7 @@ public final class LockMeters implements MeterBinder {
 		counter(registry, "distributed.lock.handovers", tags.and("type", "local"), statistics,
 				Counter.HANDED_OVER_LOCALLY, handOvers);
 		counter(registry, "distributed.lock.handovers", tags.and("type", "remote"), statistics,
-				Counter.HANDED_OVER_BY_STORE, handOvers);
+				Counter.HANDED_OVER_REMOTELY, handOvers);
 	}
 
 	private static void gauge(MeterRegistry registry, String meter, Tags tags, LockStatistics.OfName statistics,

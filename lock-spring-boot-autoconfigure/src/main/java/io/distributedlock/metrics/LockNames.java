@@ -25,7 +25,7 @@ public final class LockNames {
 
 	/**
 	 * Return the name for metrics.
-	 * @param name the name of a lock site
+	 * @param name the name of a lock
 	 * @return the same name, or {@link #OTHER}
 	 */
 	public String bounded(String name) {

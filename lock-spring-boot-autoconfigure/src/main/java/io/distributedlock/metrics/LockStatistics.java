@@ -97,7 +97,7 @@ public final class LockStatistics implements LockListener {
 			statistics.add(Counter.HANDED_OVER_LOCALLY, 1);
 		}
 		else if (hold.handOver() == HandOver.REMOTE) {
-			statistics.add(Counter.HANDED_OVER_BY_STORE, 1);
+			statistics.add(Counter.HANDED_OVER_REMOTELY, 1);
 		}
 	}
 
@@ -205,7 +205,7 @@ public final class LockStatistics implements LockListener {
 		/**
 		 * Locks that the store handed over to this instance.
 		 */
-		HANDED_OVER_BY_STORE
+		HANDED_OVER_REMOTELY
 
 	}
 

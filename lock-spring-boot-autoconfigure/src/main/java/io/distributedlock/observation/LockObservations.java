@@ -96,7 +96,8 @@ public final class LockObservations implements LockListener {
 			observed.observation().stop();
 		}
 		if (!this.registry.isNoop()) {
-			start(hold, (observed != null) ? observed.observation().getContextView().getParentObservation() : null);
+			observeHold(hold,
+					(observed != null) ? observed.observation().getContextView().getParentObservation() : null);
 		}
 	}
 
@@ -113,7 +114,7 @@ public final class LockObservations implements LockListener {
 	 * Start to observe a hold, with the same parent as its acquisition: the current
 	 * thread may have no observation of the caller.
 	 */
-	private void start(LockHold hold, @Nullable ObservationView parent) {
+	private void observeHold(LockHold hold, @Nullable ObservationView parent) {
 		LockHoldObservationContext context = new LockHoldObservationContext(this.names.bounded(hold.name()), hold.key(),
 				this.mode.obtain(), hold.fencingToken());
 		context.setParentObservation(parent);

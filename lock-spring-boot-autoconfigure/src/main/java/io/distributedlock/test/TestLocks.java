@@ -37,8 +37,8 @@ import org.springframework.util.Assert;
  * <p>
  * All keys are whole keys, as in {@link LockSpec#key()} and in messages: {@code stock::7}
  * for the name {@code stock} and the key {@code 7}, {@code daily-report} for a name
- * alone, {@code ::7} for a key alone. Several threads may use it, but only one test at a
- * time.
+ * alone, {@code ::7} for a key alone. Several threads may use this object, but only one
+ * test at a time.
  *
  * @since 1.0
  */
@@ -46,9 +46,9 @@ public final class TestLocks implements AutoCloseable {
 
 	private static final String OTHER_APPLICATION = "another-application@another-host/1:test#";
 
-	private static final Duration PATIENCE = Duration.ofSeconds(5);
+	private static final Duration WAITER_TIMEOUT = Duration.ofSeconds(5);
 
-	private static final Duration RELEASE_PATIENCE = Duration.ofSeconds(1);
+	private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(1);
 
 	private final TestLockStore store;
 
@@ -60,7 +60,7 @@ public final class TestLocks implements AutoCloseable {
 
 	private volatile Set<Long> heldBefore = Set.of();
 
-	private TestLocks(TestLockStore store, LockTemplate operations) {
+	TestLocks(TestLockStore store, LockTemplate operations) {
 		this.store = store;
 		this.operations = operations;
 	}
@@ -73,13 +73,6 @@ public final class TestLocks implements AutoCloseable {
 		TestLockStore store = new TestLockStore();
 		LockTemplate operations = new LockTemplate(store, LockSettings.defaults());
 		operations.start();
-		return new TestLocks(store, operations);
-	}
-
-	/**
-	 * Create a control for the locks of an application context.
-	 */
-	static TestLocks of(TestLockStore store, LockTemplate operations) {
 		return new TestLocks(store, operations);
 	}
 
@@ -122,10 +115,10 @@ public final class TestLocks implements AutoCloseable {
 		Assert.state(reply instanceof AcquireReply.Granted,
 				() -> "Lock '%s' is held already, so no other application can take it".formatted(key));
 		this.others.put(owner, request);
-		return () -> letGo(owner);
+		return () -> releaseElsewhere(owner);
 	}
 
-	private void letGo(String owner) {
+	private void releaseElsewhere(String owner) {
 		LeaseRequest request = this.others.remove(owner);
 		if (request != null) {
 			join(this.store.locks().release(request));
@@ -179,7 +172,7 @@ public final class TestLocks implements AutoCloseable {
 	 * @throws AssertionError if no caller waits for it within five seconds
 	 */
 	public void awaitWaiter(String key) {
-		boolean waits = await(PATIENCE,
+		boolean waits = await(WAITER_TIMEOUT,
 				() -> this.operations.activity(Integer.MAX_VALUE)
 					.waits()
 					.stream()
@@ -195,15 +188,15 @@ public final class TestLocks implements AutoCloseable {
 	 * @throws AssertionError if it still holds one
 	 */
 	public void verifyNoneHeld() {
-		if (!await(RELEASE_PATIENCE, () -> left().isEmpty())) {
-			List<Hold> left = left();
-			throw new AssertionError("The test leaves %d lock(s) held: %s. %s".formatted(left.size(),
-					left.stream().map(TestLocks::describe).collect(Collectors.joining(", ")),
+		if (!await(RELEASE_TIMEOUT, () -> leakedHolds().isEmpty())) {
+			List<Hold> leaked = leakedHolds();
+			throw new AssertionError("The test leaves %d lock(s) held: %s. %s".formatted(leaked.size(),
+					leaked.stream().map(TestLocks::describe).collect(Collectors.joining(", ")),
 					"Release locks in a finally block or with try-with-resources, and end background work before the test ends."));
 		}
 	}
 
-	private List<Hold> left() {
+	private List<Hold> leakedHolds() {
 		return holds().stream().filter((hold) -> !this.heldBefore.contains(hold.fencingToken())).toList();
 	}
 
@@ -243,17 +236,17 @@ public final class TestLocks implements AutoCloseable {
 		}
 		catch (AssertionError ex) {
 			// A restart frees all locks, but a thread remembers those that it has lost
-			releaseThoseOfThisThread();
+			releaseLeaksOfThisThread();
 			this.operations.stop();
 			this.operations.start();
 			throw ex;
 		}
 	}
 
-	private void releaseThoseOfThisThread() {
-		Set<Long> left = left().stream().map(Hold::fencingToken).collect(Collectors.toSet());
+	private void releaseLeaksOfThisThread() {
+		Set<Long> leaked = leakedHolds().stream().map(Hold::fencingToken).collect(Collectors.toSet());
 		Optional<LockLease> innermost = LockLease.current();
-		while (innermost.isPresent() && left.contains(innermost.get().fencingToken())) {
+		while (innermost.isPresent() && leaked.contains(innermost.get().fencingToken())) {
 			innermost.get().release();
 			innermost = LockLease.current();
 		}
@@ -261,11 +254,11 @@ public final class TestLocks implements AutoCloseable {
 
 	private void endSimulations() {
 		this.store.setOutage(false);
-		this.others.keySet().forEach(this::letGo);
+		this.others.keySet().forEach(this::releaseElsewhere);
 	}
 
 	/**
-	 * Release all locks and give no more.
+	 * Release all locks and refuse new ones.
 	 */
 	@Override
 	public void close() {
@@ -281,8 +274,8 @@ public final class TestLocks implements AutoCloseable {
 		return stage.toCompletableFuture().join();
 	}
 
-	private static boolean await(Duration patience, BooleanSupplier condition) {
-		long deadline = System.nanoTime() + patience.toNanos();
+	private static boolean await(Duration timeout, BooleanSupplier condition) {
+		long deadline = System.nanoTime() + timeout.toNanos();
 		while (!condition.getAsBoolean()) {
 			if (System.nanoTime() - deadline >= 0) {
 				return false;

@@ -20,7 +20,7 @@ public final class TestLocksAutoConfiguration {
 
 	@Bean(destroyMethod = "")
 	TestLocks distributedLockTestLocks(TestLockStore store, LockTemplate operations) {
-		return TestLocks.of(store, operations);
+		return new TestLocks(store, operations);
 	}
 
 }

@@ -50,12 +50,12 @@ public final class ForcedRelease {
 	LockDescriptors.Lock release(String key, @Nullable String principal) {
 		LockDescriptors.Lock before = this.inspector.forceRelease(key);
 		if (before.held()) {
-			tell(before, principal);
+			report(before, principal);
 		}
 		return before;
 	}
 
-	private void tell(LockDescriptors.Lock released, @Nullable String principal) {
+	private void report(LockDescriptors.Lock released, @Nullable String principal) {
 		LockDescriptors.Owner owner = released.holder();
 		int others = released.others().size();
 		String holder = (owner != null)

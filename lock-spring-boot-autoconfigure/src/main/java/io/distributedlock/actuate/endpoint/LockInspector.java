@@ -80,7 +80,7 @@ public final class LockInspector {
 				this.statistics.total(Counter.ACQUIRED), this.statistics.total(Counter.NOT_ACQUIRED),
 				this.statistics.total(Counter.LOST), this.statistics.total(Counter.RENEWED),
 				this.statistics.total(Counter.NOT_RENEWED), this.statistics.total(Counter.HANDED_OVER_LOCALLY),
-				this.statistics.total(Counter.HANDED_OVER_BY_STORE),
+				this.statistics.total(Counter.HANDED_OVER_REMOTELY),
 				this.statistics.storeUnavailable() + this.statistics.storeRefusals());
 	}
 
