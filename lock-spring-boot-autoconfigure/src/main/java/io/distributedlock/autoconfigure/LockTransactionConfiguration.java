@@ -4,8 +4,9 @@ import io.distributedlock.autoconfigure.DistributedLockProperties.StaleReads;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.transaction.OwnTransactions;
 import io.distributedlock.transaction.ReactiveTransactionScopes;
-import io.distributedlock.transaction.TransactionBoundary;
+import io.distributedlock.transaction.ThreadTransactions;
 import io.distributedlock.transaction.TransactionPostProcessor;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
@@ -34,9 +35,18 @@ class LockTransactionConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static TransactionPostProcessor distributedLockTransactionPostProcessor(Environment environment) {
+	static TransactionPostProcessor distributedLockTransactionPostProcessor(
+			ObjectProvider<ThreadTransactions> transactions, Environment environment) {
+		return new TransactionPostProcessor(properties(environment).isCommitGuard(), transactions::getObject);
+	}
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static ThreadTransactions distributedLockThreadTransactions(OwnTransactions ownTransactions,
+			Environment environment) {
 		DistributedLockProperties.Transaction properties = properties(environment);
-		return new TransactionPostProcessor(properties.isCommitGuard(), properties.getStaleReads() == StaleReads.FAIL);
+		return new ThreadTransactions(ownTransactions, properties.isOwnPersistenceContext(),
+				properties.getStaleReads() == StaleReads.FAIL);
 	}
 
 	@Bean
@@ -63,9 +73,9 @@ class LockTransactionConfiguration {
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static DefaultPointcutAdvisor distributedLockTransactionAdvisor(LockAdvisor lockAdvisor,
-			OwnTransactions ownTransactions, Environment environment) {
-		DefaultPointcutAdvisor advisor = new DefaultPointcutAdvisor(lockAdvisor.getPointcut(),
-				new TransactionBoundary(ownTransactions, properties(environment).isOwnPersistenceContext()));
+			ThreadTransactions transactions) {
+		MethodInterceptor advice = transactions::aroundLock;
+		DefaultPointcutAdvisor advisor = new DefaultPointcutAdvisor(lockAdvisor.getPointcut(), advice);
 		advisor.setOrder(lockAdvisor.getOrder() - 1);
 		return advisor;
 	}

@@ -40,7 +40,7 @@ public final class OwnTransactions {
 	 * Return whether the whole body of a method runs in a transaction of its own, or in
 	 * none.
 	 */
-	boolean suspendThatOfTheCaller(MethodInvocation invocation) {
+	boolean isIndependent(MethodInvocation invocation) {
 		TransactionAttributeSource source = this.attributes.get();
 		Object target = invocation.getThis();
 		TransactionDefinition own = (source != null)

@@ -43,9 +43,8 @@ final class PersistenceContexts {
 	 * Return whether the thread has a persistence context with entities that JPA would
 	 * return again unchanged. If the provider does not say, this is assumed.
 	 */
-	static boolean haveEntities() {
-		return HOLDER != null && TransactionSynchronizationManager.getResourceMap()
-			.values()
+	static boolean haveEntities(Map<Object, Object> resources) {
+		return HOLDER != null && resources.values()
 			.stream()
 			.anyMatch((resource) -> HOLDER.isInstance(resource) && hasEntities(resource));
 	}
@@ -68,9 +67,8 @@ final class PersistenceContexts {
 	 * contexts of the thread. Outside a transaction, the first query begins one on them,
 	 * and the next transaction of the thread continues it.
 	 */
-	static List<Connection> connectionsWithoutAutoCommit() {
-		return (HOLDER != null) ? TransactionSynchronizationManager.getResourceMap()
-			.values()
+	static List<Connection> connectionsWithoutAutoCommit(Map<Object, Object> resources) {
+		return (HOLDER != null) ? resources.values()
 			.stream()
 			.filter(HOLDER::isInstance)
 			.map(PersistenceContexts::connectionWithoutAutoCommit)

@@ -27,17 +27,17 @@ public final class ReactiveTransactionScopes implements LockScopes {
 
 	private final OwnTransactions ownTransactions;
 
-	private final EarlierReads earlierReads;
+	private final StaleReadCheck staleReads;
 
 	/**
 	 * Create the scopes.
 	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
-	 * @param refuseEarlierReads whether to refuse a lock, instead of logging a warning,
-	 * if the transaction may use data that it has read before
+	 * @param refuseStaleReads whether to refuse a lock, instead of logging a warning, if
+	 * the transaction may use data that it has read before
 	 */
-	public ReactiveTransactionScopes(OwnTransactions ownTransactions, boolean refuseEarlierReads) {
+	public ReactiveTransactionScopes(OwnTransactions ownTransactions, boolean refuseStaleReads) {
 		this.ownTransactions = ownTransactions;
-		this.earlierReads = new EarlierReads(refuseEarlierReads);
+		this.staleReads = new StaleReadCheck(refuseStaleReads);
 	}
 
 	@Override
@@ -53,26 +53,26 @@ public final class ReactiveTransactionScopes implements LockScopes {
 			});
 		TransactionContext transaction = found.get();
 		return (transaction != null && transaction.isActualTransactionActive()
-				&& transaction.getSynchronizations() != null) ? scope(transaction, this.earlierReads) : null;
+				&& transaction.getSynchronizations() != null) ? scope(transaction, this.staleReads) : null;
 	}
 
 	@Override
 	public boolean keepLocksOf(MethodInvocation invocation) {
-		return !this.ownTransactions.suspendThatOfTheCaller(invocation);
+		return !this.ownTransactions.isIndependent(invocation);
 	}
 
 	/**
 	 * Return the one scope of a transaction, in which subscriptions may run at the same
 	 * time.
 	 */
-	private static synchronized LockScope scope(TransactionContext transaction, EarlierReads earlierReads) {
+	private static synchronized LockScope scope(TransactionContext transaction, StaleReadCheck staleReads) {
 		TransactionSynchronizationManager synchronizations = new TransactionSynchronizationManager(transaction);
 		for (TransactionSynchronization each : synchronizations.getSynchronizations()) {
 			if (each instanceof ScopeEnd end) {
 				return end.scope();
 			}
 		}
-		LockScope scope = new LockScope((spec) -> earlierReads.check(spec, transaction));
+		LockScope scope = new LockScope((spec) -> staleReads.check(spec, transaction));
 		synchronizations.registerSynchronization(new ScopeEnd(scope));
 		return scope;
 	}

@@ -31,32 +31,25 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	private final @Nullable TransactionLocks around = REPLACED.get();
 
-	private int callsApart;
+	private int independentCalls;
 
 	private TransactionLocks(@Nullable Object manager) {
 		this.manager = manager;
 	}
 
 	/**
-	 * Return the locks of the current transaction.
-	 * @return the locks, or null if there is no transaction or it has already completed.
-	 * A completed transaction accepts no synchronizations
+	 * Return the locks of the current transaction, which must be open.
 	 */
-	static @Nullable TransactionLocks current() {
+	static TransactionLocks current() {
 		return current(null);
 	}
 
 	/**
-	 * Return the locks of the current transaction.
+	 * Return the locks of the current transaction, which must be open.
 	 * @param manager the transaction manager that has just begun the transaction, or null
 	 * if it is not known
-	 * @return the locks, or null if there is no transaction or it has already completed
 	 */
-	static @Nullable TransactionLocks current(@Nullable Object manager) {
-		if (!TransactionSynchronizationManager.isActualTransactionActive()
-				|| !TransactionSynchronizationManager.isSynchronizationActive()) {
-			return null;
-		}
+	static TransactionLocks current(@Nullable Object manager) {
 		for (TransactionSynchronization each : TransactionSynchronizationManager.getSynchronizations()) {
 			if (each instanceof TransactionLocks locks) {
 				return locks;
@@ -71,23 +64,23 @@ final class TransactionLocks implements TransactionSynchronization {
 	 * Record the start of a locked call that is independent of this transaction: the call
 	 * suspends the transaction before its body runs.
 	 */
-	void beginCallApart() {
-		this.callsApart++;
+	void beginIndependentCall() {
+		this.independentCalls++;
 	}
 
 	/**
 	 * Record the end of such a call, which has released its locks.
 	 */
-	void endCallApart() {
-		this.callsApart--;
+	void endIndependentCall() {
+		this.independentCalls--;
 	}
 
 	/**
 	 * Return whether such a call acquires or releases its locks now. While its body runs,
 	 * this is not the current transaction.
 	 */
-	boolean isApart() {
-		return this.callsApart > 0;
+	boolean isInIndependentCall() {
+		return this.independentCalls > 0;
 	}
 
 	/**
@@ -98,11 +91,17 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
-	 * Keep a lock until this transaction has completed.
+	 * Keep a lock until this transaction has completed, unless an independent call
+	 * releases it.
 	 * @param release releases the lock
+	 * @return whether the lock is kept
 	 */
-	void add(Runnable release) {
+	boolean keep(Runnable release) {
+		if (isInIndependentCall()) {
+			return false;
+		}
 		this.releases.add(release);
+		return true;
 	}
 
 	@Override

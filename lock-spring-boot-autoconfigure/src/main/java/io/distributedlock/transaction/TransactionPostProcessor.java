@@ -1,5 +1,7 @@
 package io.distributedlock.transaction;
 
+import java.util.function.Supplier;
+
 import io.distributedlock.LockOperations;
 import io.distributedlock.engine.LockTemplate;
 import org.apache.commons.logging.Log;
@@ -30,18 +32,18 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 
 	private final @Nullable CommitGuard guard;
 
-	private final TransactionSurroundings surroundings;
+	private final Supplier<ThreadTransactions> transactions;
 
 	/**
 	 * Create a post-processor.
 	 * @param commitGuard whether to prevent the commit of a transaction if its thread has
 	 * lost a lock
-	 * @param refuseEarlierReads whether to refuse a lock, instead of logging a warning,
-	 * if the thread may use data that it has read before
+	 * @param transactions supplies the surroundings of each {@link LockTemplate}, when
+	 * the template is created and not before
 	 */
-	public TransactionPostProcessor(boolean commitGuard, boolean refuseEarlierReads) {
+	public TransactionPostProcessor(boolean commitGuard, Supplier<ThreadTransactions> transactions) {
 		this.guard = commitGuard ? new CommitGuard() : null;
-		this.surroundings = new TransactionSurroundings(new EarlierReads(refuseEarlierReads));
+		this.transactions = transactions;
 	}
 
 	/**
@@ -70,7 +72,7 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 
 	private Object process(Object bean) {
 		if (bean instanceof LockTemplate template) {
-			template.setSurroundings(this.surroundings);
+			template.setSurroundings(this.transactions.get());
 		}
 		if (bean instanceof ConfigurableTransactionManager transactionManager) {
 			addListener(transactionManager, new TransactionStart(transactionManager));

@@ -15,7 +15,7 @@ record TransactionStart(Object manager) implements TransactionExecutionListener 
 
 	@Override
 	public void afterBegin(TransactionExecution transaction, @Nullable Throwable beginFailure) {
-		if (beginFailure == null) {
+		if (beginFailure == null && ThreadTransactions.isTransactionOpen()) {
 			TransactionLocks.current(this.manager);
 		}
 	}

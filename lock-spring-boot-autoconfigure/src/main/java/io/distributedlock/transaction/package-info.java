@@ -1,6 +1,8 @@
 /**
- * Locks and transactions: the commit guard, and the release of locks that are taken
- * inside a transaction. Needs Spring's transaction support.
+ * Locks and transactions. {@code ThreadTransactions} and
+ * {@code ReactiveTransactionScopes} keep locks until the transaction around them has
+ * completed. {@code CommitGuard} prevents a commit after the loss of a lock. Needs
+ * Spring's transaction support.
  */
 @NullMarked
 package io.distributedlock.transaction;

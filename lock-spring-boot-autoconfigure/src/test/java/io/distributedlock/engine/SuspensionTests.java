@@ -15,6 +15,8 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.ControlledStore.Fate;
 import io.distributedlock.store.LeaseRequest;
+import io.distributedlock.transaction.OwnTransactions;
+import io.distributedlock.transaction.ThreadTransactions;
 import io.distributedlock.transaction.TransactionPostProcessor;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
@@ -91,7 +93,8 @@ class SuspensionTests {
 	void transactionIsNotCommitted() {
 		DataSourceTransactionManager transactionManager = new DataSourceTransactionManager(
 				new DriverManagerDataSource("jdbc:h2:mem:suspension"));
-		TransactionPostProcessor guard = new TransactionPostProcessor(true, false);
+		TransactionPostProcessor guard = new TransactionPostProcessor(true,
+				() -> new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
 		guard.postProcessBeforeInitialization(this.template, "locks");
 		guard.postProcessBeforeInitialization(transactionManager, "transactionManager");
 		LockLease lease = this.template.acquire(this.spec);

@@ -50,7 +50,8 @@ class CommitGuardTests {
 
 	@BeforeEach
 	void setUp() {
-		TransactionPostProcessor guard = new TransactionPostProcessor(true, false);
+		TransactionPostProcessor guard = new TransactionPostProcessor(true,
+				() -> new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
 		guard.postProcessBeforeInitialization(this.locks, "locks");
 		guard.postProcessBeforeInitialization(this.transactionManager, "transactionManager");
 		this.database.execute("create table entry (text varchar)");
@@ -64,7 +65,9 @@ class CommitGuardTests {
 
 	@Test
 	void seesBeansBeforeAllOtherPostProcessors() {
-		assertThat(new TransactionPostProcessor(true, false).getOrder()).isEqualTo(Ordered.HIGHEST_PRECEDENCE);
+		assertThat(new TransactionPostProcessor(true,
+				() -> new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false))
+			.getOrder()).isEqualTo(Ordered.HIGHEST_PRECEDENCE);
 	}
 
 	@Test

@@ -40,11 +40,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
- * Tests for {@link EarlierReads} with transactions that read from a snapshot. Those with
- * JPA are in the module {@code docs/recipes}.
+ * Tests for {@link StaleReadCheck} with transactions that read from a snapshot. Those
+ * with JPA are in the module {@code docs/recipes}.
  */
 @ExtendWith(OutputCaptureExtension.class)
-class EarlierReadsTests {
+class StaleReadCheckTests {
 
 	private static final String WARNING = "protects no data that was read before it";
 

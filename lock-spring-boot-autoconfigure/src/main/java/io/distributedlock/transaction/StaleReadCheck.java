@@ -28,15 +28,15 @@ import org.springframework.util.ClassUtils;
  * the data that the thread has read before. Logs a warning once for each lock name, or
  * refuses the lock.
  */
-final class EarlierReads {
+final class StaleReadCheck {
 
-	private static final Log logger = LogFactory.getLog(EarlierReads.class);
+	private static final Log logger = LogFactory.getLog(StaleReadCheck.class);
 
 	private static final boolean JDBC_PRESENT = ClassUtils
-		.isPresent("org.springframework.jdbc.datasource.ConnectionHolder", EarlierReads.class.getClassLoader());
+		.isPresent("org.springframework.jdbc.datasource.ConnectionHolder", StaleReadCheck.class.getClassLoader());
 
 	private static final boolean MYBATIS_PRESENT = ClassUtils.isPresent("org.mybatis.spring.SqlSessionHolder",
-			EarlierReads.class.getClassLoader());
+			StaleReadCheck.class.getClassLoader());
 
 	/**
 	 * Names beyond this number are not reported. The application probably creates them at
@@ -63,7 +63,7 @@ final class EarlierReads {
 	 * Create a check.
 	 * @param refuse whether to refuse a lock if the thread may use old data
 	 */
-	EarlierReads(boolean refuse) {
+	StaleReadCheck(boolean refuse) {
 		this.refuse = refuse;
 	}
 
@@ -114,19 +114,24 @@ final class EarlierReads {
 	}
 
 	private @Nullable String findProblem(boolean transactional) {
-		if (PersistenceContexts.haveEntities()) {
+		Map<Object, Object> resources = TransactionSynchronizationManager.getResourceMap();
+		if (resources.isEmpty()) {
+			// Only a connection or session of the thread can hold old data
+			return null;
+		}
+		if (PersistenceContexts.haveEntities(resources)) {
 			return "the caller has a persistence context with entities in it, and JPA returns them again as they are, "
 					+ "without the changes of the last holder. "
 					+ (transactional ? TRANSACTION_REMEDY : CONTEXT_REMEDY);
 		}
-		if (!transactional && hasSnapshot(PersistenceContexts.connectionsWithoutAutoCommit())) {
+		if (!transactional && hasSnapshot(PersistenceContexts.connectionsWithoutAutoCommit(resources))) {
 			return "the caller has a persistence context whose connection has no auto-commit, and each read returns the "
 					+ "data as of the first read, without the changes of the last holder. " + CONTEXT_REMEDY;
 		}
-		if (transactional && this.snapshots != null && this.snapshots.mayBeOld()) {
+		if (transactional && this.snapshots != null && this.snapshots.mayBeOld(resources)) {
 			return SNAPSHOT;
 		}
-		if (transactional && MYBATIS_PRESENT && MyBatisSessions.keepResults()) {
+		if (transactional && MYBATIS_PRESENT && MyBatisSessions.keepResults(resources)) {
 			return "the caller has a transaction in which MyBatis returns the first result of each query again, "
 					+ "without the changes of the last holder. " + TRANSACTION_REMEDY;
 		}
@@ -144,7 +149,7 @@ final class EarlierReads {
 	}
 
 	private static boolean hasSnapshot(List<Connection> connections) {
-		// This runs in each locked call, so it creates no stream
+		// This may run in each locked call, so it creates no stream
 		for (Connection connection : connections) {
 			if (isSnapshot(connection)) {
 				return true;
@@ -160,7 +165,7 @@ final class EarlierReads {
 	private static boolean isSnapshot(TransactionContext transaction) {
 		Integer isolation = transaction.getCurrentTransactionIsolationLevel();
 		return (isolation != null) ? isSnapshot(isolation)
-				: transaction.getResources().values().stream().anyMatch(EarlierReads::hasSnapshotOfR2dbc);
+				: transaction.getResources().values().stream().anyMatch(StaleReadCheck::hasSnapshotOfR2dbc);
 	}
 
 	/**
@@ -191,10 +196,9 @@ final class EarlierReads {
 		 */
 		private final Map<Object, Boolean> byDefault = new ConcurrentHashMap<>();
 
-		boolean mayBeOld() {
+		boolean mayBeOld(Map<Object, Object> resources) {
 			Integer isolation = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
-			return TransactionSynchronizationManager.getResourceMap()
-				.entrySet()
+			return resources.entrySet()
 				.stream()
 				.anyMatch((resource) -> resource.getValue() instanceof ConnectionHolder holder
 						&& ((isolation != null) ? isSnapshot(isolation) : this.byDefault
@@ -208,9 +212,8 @@ final class EarlierReads {
 	 */
 	private static final class MyBatisSessions {
 
-		static boolean keepResults() {
-			return TransactionSynchronizationManager.getResourceMap()
-				.values()
+		static boolean keepResults(Map<Object, Object> resources) {
+			return resources.values()
 				.stream()
 				.anyMatch((resource) -> resource instanceof SqlSessionHolder holder
 						&& holder.getSqlSession().getConfiguration().getLocalCacheScope() == LocalCacheScope.SESSION);

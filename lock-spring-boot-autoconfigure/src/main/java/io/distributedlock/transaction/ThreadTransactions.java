@@ -1,0 +1,135 @@
+package io.distributedlock.transaction;
+
+import java.util.concurrent.atomic.AtomicBoolean;
+
+import io.distributedlock.LockException;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockSpec;
+import io.distributedlock.engine.Surroundings;
+import org.aopalliance.intercept.MethodInvocation;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/**
+ * Fits locks into the transaction of the calling thread, in three steps:
+ * <ol>
+ * <li>{@link #aroundLock} separates a locked method from the transaction or persistence
+ * context of its caller, if the method has its own.
+ * <li>{@link #beforeAcquire} checks whether the thread may use stale data under the lock.
+ * <li>{@link #postponeRelease} keeps the lock until the transaction has completed.
+ * </ol>
+ * The first step applies to annotated methods only. For subscriptions, see
+ * {@link ReactiveTransactionScopes}.
+ * <p>
+ * Internal: the auto-configuration creates it.
+ *
+ * @since 1.0
+ */
+public final class ThreadTransactions implements Surroundings {
+
+	private static final Log logger = LogFactory.getLog(ThreadTransactions.class);
+
+	private final AtomicBoolean warnedOfLockOrder = new AtomicBoolean();
+
+	private final OwnTransactions ownTransactions;
+
+	private final boolean ownPersistenceContext;
+
+	private final StaleReadCheck staleReads;
+
+	/**
+	 * Create an instance.
+	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
+	 * @param ownPersistenceContext whether a method that is called outside a transaction
+	 * ignores the persistence context of its caller
+	 * @param refuseStaleReads whether to refuse a lock, instead of logging a warning, if
+	 * the thread may use data that it has read before
+	 */
+	public ThreadTransactions(OwnTransactions ownTransactions, boolean ownPersistenceContext,
+			boolean refuseStaleReads) {
+		this.ownTransactions = ownTransactions;
+		this.ownPersistenceContext = ownPersistenceContext;
+		this.staleReads = new StaleReadCheck(refuseStaleReads);
+	}
+
+	/**
+	 * Run a locked call, including the acquisition and release of its locks.
+	 * @param invocation the call
+	 * @return its result
+	 * @throws Throwable if the call fails
+	 */
+	public @Nullable Object aroundLock(MethodInvocation invocation) throws Throwable {
+		if (!isTransactionOpen()) {
+			return (this.ownPersistenceContext && !isTransactionBound())
+					? PersistenceContexts.proceedWithout(invocation) : invocation.proceed();
+		}
+		TransactionLocks locks = TransactionLocks.current();
+		if (!this.ownTransactions.isIndependent(invocation)) {
+			return proceedInside(locks, invocation);
+		}
+		locks.beginIndependentCall();
+		try {
+			return invocation.proceed();
+		}
+		finally {
+			locks.endIndependentCall();
+		}
+	}
+
+	/**
+	 * Proceed inside a transaction. If the transaction keeps locks and cannot get another
+	 * one, a second transaction may have taken the same locks in a different order. Then
+	 * each waits for the other.
+	 */
+	private @Nullable Object proceedInside(TransactionLocks locks, MethodInvocation invocation) throws Throwable {
+		try {
+			return invocation.proceed();
+		}
+		catch (LockNotAcquiredException ex) {
+			if (locks.areKept() && this.warnedOfLockOrder.compareAndSet(false, true)) {
+				logger
+					.warn(("Lock '%s' was not acquired in a transaction that keeps other locks until it has completed. "
+							+ "If another transaction takes the same locks in a different order, both wait for each other. "
+							+ "Take these locks together, with one @DistributedLock around the transaction. "
+							+ "This is reported once.")
+						.formatted(LockException.printable(ex.getKey())));
+			}
+			throw ex;
+		}
+	}
+
+	@Override
+	public void beforeAcquire(LockSpec spec) {
+		boolean transactional = isTransactionOpen();
+		if (!transactional || !TransactionLocks.current().isInIndependentCall()) {
+			this.staleReads.check(spec, transactional);
+		}
+	}
+
+	@Override
+	public boolean postponeRelease(Runnable release) {
+		return isTransactionOpen() && TransactionLocks.current().keep(release);
+	}
+
+	/**
+	 * Return whether the thread has a transaction that can keep locks. A completed
+	 * transaction cannot, as it accepts no synchronizations.
+	 */
+	static boolean isTransactionOpen() {
+		return TransactionSynchronizationManager.isActualTransactionActive()
+				&& TransactionSynchronizationManager.isSynchronizationActive();
+	}
+
+	/**
+	 * Return whether the thread has the resources of a transaction, even of one that has
+	 * completed and calls its listeners. They belong to its persistence context.
+	 */
+	private static boolean isTransactionBound() {
+		return TransactionSynchronizationManager.isActualTransactionActive()
+				|| TransactionSynchronizationManager.isSynchronizationActive();
+	}
+
+}
