@@ -10,26 +10,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One lock in memory: its holders and its waiters. Not thread-safe.
- * <p>
- * A shared lock may have several holders. All methods are about one of them, which is
- * {@link #holder() the holder} until {@link #isHeldBy} chooses another one.
  */
 final class MemoryLock {
 
-	private @Nullable LeaseRequest holder;
-
-	private long fencingToken;
-
-	private long latestToken;
-
-	private long grantedAt;
-
-	private long expiresAt;
+	/**
+	 * One lease for each holder, the oldest first.
+	 */
+	private final List<Lease> leases = new ArrayList<>(1);
 
 	/**
-	 * The other holders of a shared lock, or null if there are none.
+	 * A released lease, which is reused so that a use of a lock creates no object.
 	 */
-	private @Nullable List<Hold> others;
+	private @Nullable Lease spare;
+
+	private long latestToken;
 
 	/**
 	 * The places of the waiters, the longest wait first. Null until there is a waiter.
@@ -41,112 +35,89 @@ final class MemoryLock {
 	 */
 	private @Nullable List<Runnable> afterwards;
 
-	boolean isFree(long now) {
-		return this.holder == null || now - this.expiresAt >= 0;
+	/**
+	 * Forget the holders whose time is over. Must be called before each change.
+	 */
+	void expire(long now) {
+		for (int i = this.leases.size() - 1; i >= 0; i--) {
+			if (now - this.leases.get(i).expiresAt >= 0) {
+				this.leases.remove(i);
+			}
+		}
+	}
+
+	boolean isFree() {
+		return this.leases.isEmpty();
 	}
 
 	/**
-	 * Return whether an owner holds the lock. Of several holders, it becomes the one that
-	 * the other methods are about.
+	 * Return whether an owner may enter: it is next, and the holders, if any, leave room
+	 * for it.
 	 */
-	boolean isHeldBy(String owner, long now) {
-		if (isFree(now) || holder().equals(owner)) {
-			return !isFree(now);
-		}
-		Hold other = takeOther(owner);
-		if (other != null) {
-			addToOthers();
-			choose(other);
-		}
-		return other != null;
+	boolean isOpenTo(LeaseRequest request) {
+		return isNext(request) && (isFree() || (isShared() && request.permits() > this.leases.size()));
 	}
 
-	private @Nullable Hold takeOther(String owner) {
-		if (this.others != null) {
-			for (int i = 0; i < this.others.size(); i++) {
-				if (this.others.get(i).request().owner().equals(owner)) {
-					return this.others.remove(i);
-				}
+	/**
+	 * Return whether the holders accept others.
+	 */
+	boolean isShared() {
+		return !isFree() && LeaseRequest.permits(holder()) > 1;
+	}
+
+	/**
+	 * Return the lease of an owner, or null if it does not hold the lock.
+	 */
+	@Nullable Lease leaseOf(String owner) {
+		for (int i = 0; i < this.leases.size(); i++) {
+			if (this.leases.get(i).owner.equals(owner)) {
+				return this.leases.get(i);
 			}
 		}
 		return null;
 	}
 
 	/**
-	 * Forget the holders whose time is over. Must be called before each change.
+	 * Make an owner a holder for the given time, and take it out of the queue.
 	 */
-	void expire(long now) {
-		if (this.others != null) {
-			this.others.removeIf((hold) -> now - hold.expiresAt() >= 0);
-			if (isFree(now) && !this.others.isEmpty()) {
-				choose(this.others.remove(0));
-			}
-			if (this.others.isEmpty()) {
-				this.others = null;
-			}
-		}
-	}
-
-	private void choose(Hold hold) {
-		this.holder = hold.request();
-		this.fencingToken = hold.fencingToken();
-		this.grantedAt = hold.grantedAt();
-		this.expiresAt = hold.expiresAt();
-	}
-
-	private void addToOthers() {
-		if (this.holder != null) {
-			if (this.others == null) {
-				this.others = new ArrayList<>();
-			}
-			this.others.add(new Hold(this.holder, this.fencingToken, this.grantedAt, this.expiresAt));
-		}
-	}
-
-	/**
-	 * Return whether the holders accept others.
-	 */
-	boolean isShared(long now) {
-		return !isFree(now) && this.holder != null && this.holder.permits() > 1;
-	}
-
-	/**
-	 * Return whether an owner may hold the lock together with its holders.
-	 */
-	boolean isOpenTo(LeaseRequest request, long now) {
-		return isShared(now) && isNext(request) && request.permits() > holders();
-	}
-
-	private int holders() {
-		return 1 + ((this.others != null) ? this.others.size() : 0);
-	}
-
-	/**
-	 * Add a holder. It becomes the one that the other methods are about.
-	 */
-	void join(LeaseRequest request, Duration time, long token, long now) {
+	Lease grant(LeaseRequest request, Duration time, long token, long now) {
 		dequeue(request);
-		addToOthers();
-		keepFor(request, time, token, now);
+		Lease lease = (this.spare != null) ? this.spare : new Lease();
+		this.spare = null;
+		lease.owner = request.owner();
+		lease.fencingToken = token;
+		lease.grantedAt = now;
+		lease.keep(time, now);
+		this.leases.add(lease);
+		this.latestToken = token;
+		return lease;
+	}
+
+	void release(Lease lease) {
+		this.leases.remove(lease);
+		this.spare = lease;
+	}
+
+	void releaseAll() {
+		this.leases.clear();
+	}
+
+	/**
+	 * Return the owner token of the oldest holder. The lock must not be free.
+	 */
+	String holder() {
+		return this.leases.get(0).owner;
+	}
+
+	Duration heldFor(long now) {
+		return Duration.ofNanos(now - this.leases.get(0).grantedAt);
 	}
 
 	/**
 	 * Return the owner tokens of all holders.
 	 */
-	List<String> holderTokens() {
-		List<String> tokens = new ArrayList<>(List.of(holder()));
-		if (this.others != null) {
-			this.others.forEach((hold) -> tokens.add(hold.request().owner()));
-		}
-		return tokens;
-	}
-
-	String holder() {
-		return (this.holder != null) ? this.holder.owner() : "";
-	}
-
-	long fencingToken() {
-		return this.fencingToken;
+	List<String> holders() {
+		return this.leases.stream().map((lease) -> lease.owner).toList();
 	}
 
 	/**
@@ -156,84 +127,12 @@ final class MemoryLock {
 		return this.latestToken + LockStore.TOKENS_PER_GRANT - 1;
 	}
 
-	Duration heldFor(long now) {
-		return Duration.ofNanos(now - this.grantedAt);
-	}
-
-	/**
-	 * Return the time until the last of all leases ends.
-	 */
-	Duration remaining(long now) {
-		long last = this.expiresAt - now;
-		if (this.others != null) {
-			for (Hold other : this.others) {
-				last = Math.max(last, other.expiresAt() - now);
-			}
-		}
-		return Duration.ofNanos(last);
-	}
-
-	/**
-	 * Return the time until the first of all leases ends.
-	 */
 	Duration untilFirstEnd(long now) {
-		long first = this.expiresAt - now;
-		if (this.others != null) {
-			for (Hold other : this.others) {
-				first = Math.min(first, other.expiresAt() - now);
-			}
-		}
-		return Duration.ofNanos(first);
+		return Duration.ofNanos(this.leases.stream().mapToLong((lease) -> lease.expiresAt - now).min().orElse(0));
 	}
 
-	void grant(LeaseRequest request, long token, long now) {
-		dequeue(request);
-		keepFor(request, request.ttl(), token, now);
-	}
-
-	/**
-	 * Keep the lock for an owner for a moment. It gets its full time to live when it
-	 * asks.
-	 */
-	void keepFor(LeaseRequest request, Duration time, long token, long now) {
-		this.holder = request;
-		this.fencingToken = token;
-		this.latestToken = token;
-		this.grantedAt = now;
-		this.expiresAt = now + time.toNanos();
-	}
-
-	/**
-	 * Start the time to live anew, but never shorten it.
-	 */
-	void renew(LeaseRequest request, long now) {
-		long end = now + request.ttl().toNanos();
-		if (end - this.expiresAt > 0) {
-			this.expiresAt = end;
-		}
-	}
-
-	/**
-	 * Start the time to live anew, even if that shortens it.
-	 */
-	void keep(LeaseRequest request, long now) {
-		this.expiresAt = now + request.ttl().toNanos();
-	}
-
-	/**
-	 * End the lease of the holder. A shared lock may have others.
-	 */
-	void leave(long now) {
-		this.holder = null;
-		expire(now);
-	}
-
-	/**
-	 * End the leases of all holders.
-	 */
-	void free() {
-		this.holder = null;
-		this.others = null;
+	Duration untilLastEnd(long now) {
+		return Duration.ofNanos(this.leases.stream().mapToLong((lease) -> lease.expiresAt - now).max().orElse(0));
 	}
 
 	/**
@@ -270,10 +169,6 @@ final class MemoryLock {
 		return (this.queue != null && !this.queue.isEmpty()) ? this.queue.get(0).request() : null;
 	}
 
-	@Nullable LeaseRequest poll() {
-		return (this.queue != null && !this.queue.isEmpty()) ? this.queue.remove(0).request() : null;
-	}
-
 	/**
 	 * Return the owner tokens of the waiters, the longest wait first.
 	 */
@@ -302,13 +197,39 @@ final class MemoryLock {
 
 	boolean isUnused(long now) {
 		expire(now);
-		return isFree(now) && (this.queue == null || this.queue.isEmpty());
+		return isFree() && (this.queue == null || this.queue.isEmpty());
 	}
 
 	/**
-	 * The lease of one of several holders.
+	 * The lease of one holder.
 	 */
-	private record Hold(LeaseRequest request, long fencingToken, long grantedAt, long expiresAt) {
+	static final class Lease {
+
+		private String owner = "";
+
+		private long fencingToken;
+
+		private long grantedAt;
+
+		private long expiresAt;
+
+		long fencingToken() {
+			return this.fencingToken;
+		}
+
+		/**
+		 * Start the time to live anew, but never shorten it.
+		 */
+		void renew(Duration ttl, long now) {
+			this.expiresAt = now + Math.max(ttl.toNanos(), this.expiresAt - now);
+		}
+
+		/**
+		 * Start the time to live anew, even if that shortens it.
+		 */
+		void keep(Duration ttl, long now) {
+			this.expiresAt = now + ttl.toNanos();
+		}
 
 	}
 

@@ -10,8 +10,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 
+import io.distributedlock.memory.MemoryLock.Lease;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockPage;
@@ -94,16 +96,13 @@ public final class MemoryLockStore implements LockStore {
 		if (!lock.isNext(request)) {
 			serveWaiters(lock, now);
 		}
-		if (lock.isFree(now)) {
-			lock.grant(request, nextToken(), now);
+		Lease lease = lock.leaseOf(request.owner());
+		if (lease == null && lock.isOpenTo(request)) {
+			lease = lock.grant(request, request.ttl(), nextToken(), now);
 		}
-		if (lock.isHeldBy(request.owner(), now)) {
-			lock.renew(request, now);
-			return new AcquireReply.Granted(lock.fencingToken());
-		}
-		if (lock.isOpenTo(request, now)) {
-			lock.join(request, request.ttl(), nextToken(), now);
-			return new AcquireReply.Granted(lock.fencingToken());
+		if (lease != null) {
+			lease.renew(request.ttl(), now);
+			return new AcquireReply.Granted(lease.fencingToken());
 		}
 		if (enqueue) {
 			lock.enqueue(request, now);
@@ -118,11 +117,12 @@ public final class MemoryLockStore implements LockStore {
 	}
 
 	private static RenewReply renew(MemoryLock lock, LeaseRequest request, long now) {
-		boolean held = lock.isHeldBy(request.owner(), now);
-		if (held) {
-			lock.renew(request, now);
+		Lease lease = lock.leaseOf(request.owner());
+		if (lease == null) {
+			return RenewReply.LOST;
 		}
-		return held ? RenewReply.RENEWED : RenewReply.LOST;
+		lease.renew(request.ttl(), now);
+		return RenewReply.RENEWED;
 	}
 
 	@Override
@@ -132,14 +132,14 @@ public final class MemoryLockStore implements LockStore {
 
 	private boolean release(MemoryLock lock, LeaseRequest request, long now) {
 		lock.dequeue(request);
-		boolean held = lock.isHeldBy(request.owner(), now);
-		if (held) {
-			lock.leave(now);
+		Lease lease = lock.leaseOf(request.owner());
+		if (lease != null) {
+			lock.release(lease);
 		}
-		if (held || !lock.isFree(now)) {
+		if (lease != null || !lock.isFree()) {
 			serveWaiters(lock, now);
 		}
-		return held;
+		return lease != null;
 	}
 
 	@Override
@@ -148,64 +148,42 @@ public final class MemoryLockStore implements LockStore {
 	}
 
 	private boolean keep(MemoryLock lock, LeaseRequest request, long now) {
-		boolean held = lock.isHeldBy(request.owner(), now);
-		if (held) {
-			lock.keep(request, now);
-			lock.waiters().forEach((waiter) -> {
-				StoreListener listener = this.listeners.get(instanceOf(waiter));
-				if (listener != null) {
-					lock.afterwards(() -> listener.hinted(waiter));
-				}
-			});
+		Lease lease = lock.leaseOf(request.owner());
+		if (lease != null) {
+			lease.keep(request.ttl(), now);
+			lock.waiters().forEach((waiter) -> tell(lock, waiter, StoreListener::hinted));
 		}
-		return held;
+		return lease != null;
 	}
 
+	/**
+	 * Keep the lock for a moment for the first waiters that may enter, and tell them to
+	 * ask. Waiters of stopped instances lose their places.
+	 */
 	private void serveWaiters(MemoryLock lock, long now) {
-		if (lock.isFree(now)) {
-			handOver(lock, now);
-		}
-		letNeighboursIn(lock, now);
-	}
-
-	/**
-	 * Keep a free lock for the first waiter whose instance is running, and tell it to
-	 * ask.
-	 */
-	private void handOver(MemoryLock lock, long now) {
-		LeaseRequest next = lock.poll();
-		while (next != null) {
-			StoreListener listener = this.listeners.get(instanceOf(next.owner()));
-			if (listener != null) {
-				lock.keepFor(next, TURN, nextToken(), now);
-				String owner = next.owner();
-				lock.afterwards(() -> listener.hinted(owner));
-				return;
+		for (LeaseRequest next = lock.first(); next != null
+				&& (lock.isFree() || lock.isShared()); next = lock.first()) {
+			if (!this.listeners.containsKey(instanceOf(next.owner()))) {
+				lock.dequeue(next);
 			}
-			next = lock.poll();
-		}
-	}
-
-	/**
-	 * Keep places in a shared lock for the first waiters that may enter, and tell them to
-	 * ask.
-	 */
-	private void letNeighboursIn(MemoryLock lock, long now) {
-		LeaseRequest next = lock.first();
-		while (next != null && lock.isShared(now)) {
-			String owner = next.owner();
-			StoreListener listener = this.listeners.get(instanceOf(owner));
-			if (listener == null) {
-				lock.poll();
-			}
-			else if (lock.isOpenTo(next, now)) {
-				lock.join(next, TURN, nextToken(), now);
-				lock.afterwards(() -> listener.hinted(owner));
+			else if (lock.isOpenTo(next)) {
+				lock.grant(next, TURN, nextToken(), now);
+				tell(lock, next.owner(), StoreListener::hinted);
 			}
 			else {
 				return;
 			}
-			next = lock.first();
+		}
+	}
+
+	/**
+	 * Send a message to the instance of an owner after the change, if that instance is
+	 * running.
+	 */
+	private void tell(MemoryLock lock, String owner, BiConsumer<StoreListener, String> message) {
+		StoreListener listener = this.listeners.get(instanceOf(owner));
+		if (listener != null) {
+			lock.afterwards(() -> message.accept(listener, owner));
 		}
 	}
 
@@ -225,9 +203,9 @@ public final class MemoryLockStore implements LockStore {
 	private static LockState state(MemoryLock lock, String key, long now) {
 		List<String> waiters = lock.waiters();
 		List<String> first = waiters.subList(0, Math.min(waiters.size(), MAX_WAITERS));
-		return lock.isFree(now) ? new LockState(key, null, null, Duration.ZERO, 0, first, waiters.size())
-				: new LockState(key, lock.holder(), lock.heldFor(now), lock.remaining(now), lock.lastToken(), first,
-						waiters.size(), lock.holderTokens().stream().skip(1).limit(MAX_WAITERS).toList());
+		return lock.isFree() ? new LockState(key, null, null, Duration.ZERO, 0, first, waiters.size())
+				: new LockState(key, lock.holder(), lock.heldFor(now), lock.untilLastEnd(now), lock.lastToken(), first,
+						waiters.size(), lock.holders().stream().skip(1).limit(MAX_WAITERS).toList());
 	}
 
 	/**
@@ -257,15 +235,9 @@ public final class MemoryLockStore implements LockStore {
 
 	private LockState forceRelease(MemoryLock lock, String key, long now) {
 		LockState before = state(lock, key, now);
-		String holder = before.holder();
-		if (holder != null) {
-			lock.holderTokens().forEach((owner) -> {
-				StoreListener listener = this.listeners.get(instanceOf(owner));
-				if (listener != null) {
-					lock.afterwards(() -> listener.revoked(owner));
-				}
-			});
-			lock.free();
+		if (!lock.isFree()) {
+			lock.holders().forEach((owner) -> tell(lock, owner, StoreListener::revoked));
+			lock.releaseAll();
 			serveWaiters(lock, now);
 		}
 		return before;
