@@ -54,7 +54,7 @@ final class Node {
 
 	private static final int MAX_LEFTOVERS = 10_000;
 
-	private final NodeSettings server;
+	private final NodeSettings nodeSettings;
 
 	private final RedlockSettings settings;
 
@@ -99,8 +99,8 @@ final class Node {
 
 	private volatile boolean closed;
 
-	Node(NodeSettings server, RedlockSettings settings, RedisClient client, WallClock wallClock, Quorum quorum) {
-		this.server = server;
+	Node(NodeSettings nodeSettings, RedlockSettings settings, RedisClient client, WallClock wallClock, Quorum quorum) {
+		this.nodeSettings = nodeSettings;
 		this.settings = settings;
 		this.client = client;
 		this.quarantine = Quarantine.of(settings);
@@ -109,7 +109,7 @@ final class Node {
 	}
 
 	String address() {
-		return this.server.address();
+		return this.nodeSettings.address();
 	}
 
 	/**
@@ -147,7 +147,7 @@ final class Node {
 	 * Return how long to wait for the vote of the node on a lock.
 	 */
 	Duration timeout(Duration ttl) {
-		return this.settings.nodeTimeout(this.server, ttl);
+		return this.settings.nodeTimeout(this.nodeSettings, ttl);
 	}
 
 	/**
@@ -173,7 +173,7 @@ final class Node {
 			return;
 		}
 		CompletionStage<StatefulRedisConnection<byte[], byte[]>> attempt = this.client
-			.connectAsync(ByteArrayCodec.INSTANCE, this.settings.uri(this.server));
+			.connectAsync(ByteArrayCodec.INSTANCE, this.settings.uri(this.nodeSettings));
 		attempt.whenComplete((connected, failure) -> {
 			if (failure != null) {
 				connectFailed(failure);
@@ -196,7 +196,7 @@ final class Node {
 		CompletionStage<String> answer = loaded.thenCompose((ignored) -> independent)
 			.thenCompose((ignored) -> described)
 			.toCompletableFuture()
-			.orTimeout(this.settings.connectTimeout(this.server).toNanos(), TimeUnit.NANOSECONDS);
+			.orTimeout(this.settings.connectTimeout(this.nodeSettings).toNanos(), TimeUnit.NANOSECONDS);
 		answer.thenAccept((info) -> admit(connected, Replies.info(info))).whenComplete((ignored, failure) -> {
 			if (failure != null) {
 				Connections.close(connected);

@@ -84,25 +84,25 @@ final class Quorum {
 	 */
 	private volatile boolean listening;
 
-	Quorum(List<NodeSettings> servers, RedlockSettings settings, WallClock wallClock, String instance,
+	Quorum(List<NodeSettings> nodes, RedlockSettings settings, WallClock wallClock, String instance,
 			StoreListener listener) {
 		this.settings = settings;
 		this.wallClock = wallClock;
-		this.fencingTokens = new FencingTokens(wallClock, servers.size());
+		this.fencingTokens = new FencingTokens(wallClock, nodes.size());
 		this.listener = listener;
 		this.scripts = new NodeScripts(settings);
 		this.owners = new QuorumOwners(this, instance);
-		servers.forEach((server) -> add(server, this.scripts.channel(instance)));
+		nodes.forEach((node) -> add(node, this.scripts.channel(instance)));
 	}
 
-	private void add(NodeSettings server, String channel) {
+	private void add(NodeSettings nodeSettings, String channel) {
 		int number = this.nodes.size();
 		// A broken connection is not repaired: the server behind the next one may
 		// have lost its votes
-		Node node = new Node(server, this.settings, client(server, false), this.wallClock, this);
+		Node node = new Node(nodeSettings, this.settings, client(nodeSettings, false), this.wallClock, this);
 		this.nodes.add(node);
-		this.subscriptions.add(
-				new GrantSubscription("Redlock node " + server, () -> subscriber(server), channel, new StoreListener() {
+		this.subscriptions.add(new GrantSubscription("Redlock node " + nodeSettings, () -> subscriber(nodeSettings),
+				channel, new StoreListener() {
 
 					@Override
 					public void hinted(String message) {
@@ -122,20 +122,19 @@ final class Quorum {
 				}));
 	}
 
-	private PubSubNodes subscriber(NodeSettings server) {
-		RedisClient client = client(server, true);
-		return new FixedPubSubNodes(
-				List.of(() -> client.connectPubSubAsync(StringCodec.UTF8, this.settings.uri(server))),
+	private PubSubNodes subscriber(NodeSettings node) {
+		RedisClient client = client(node, true);
+		return new FixedPubSubNodes(List.of(() -> client.connectPubSubAsync(StringCodec.UTF8, this.settings.uri(node))),
 				() -> client.shutdown(0, 0, TimeUnit.SECONDS));
 	}
 
-	private RedisClient client(NodeSettings server, boolean reconnects) {
+	private RedisClient client(NodeSettings node, boolean reconnects) {
 		RedisClient client = RedisClient.create(this.resources);
 		client.setOptions(ClientOptions.builder()
 			.autoReconnect(reconnects)
 			.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)
-			.socketOptions(SocketOptions.builder().connectTimeout(this.settings.connectTimeout(server)).build())
-			.sslOptions(server.sslOptions())
+			.socketOptions(SocketOptions.builder().connectTimeout(this.settings.connectTimeout(node)).build())
+			.sslOptions(node.sslOptions())
 			// Each question has its own time-out
 			.timeoutOptions(TimeoutOptions.create())
 			.build());

@@ -53,7 +53,7 @@ public final class RedlockLockStore implements LockStore {
 	 */
 	private static final long MIN_PATIENCE = Duration.ofMillis(50).toNanos();
 
-	private final List<NodeSettings> servers;
+	private final List<NodeSettings> nodes;
 
 	private final RedlockSettings settings;
 
@@ -63,29 +63,28 @@ public final class RedlockLockStore implements LockStore {
 
 	/**
 	 * Create a store.
-	 * @param servers the nodes: an odd number, at least three, each independent of all
+	 * @param nodes the nodes: an odd number, at least three, each independent of all
 	 * others
 	 * @param settings the settings
 	 */
-	public RedlockLockStore(List<NodeSettings> servers, RedlockSettings settings) {
-		this(servers, settings, WallClock.system());
+	public RedlockLockStore(List<NodeSettings> nodes, RedlockSettings settings) {
+		this(nodes, settings, WallClock.system());
 	}
 
-	RedlockLockStore(List<NodeSettings> servers, RedlockSettings settings, WallClock wallClock) {
-		Assert.isTrue(servers.size() >= 3 && servers.size() % 2 != 0,
-				"'servers' must be an odd number, at least three");
+	RedlockLockStore(List<NodeSettings> nodes, RedlockSettings settings, WallClock wallClock) {
+		Assert.isTrue(nodes.size() >= 3 && nodes.size() % 2 != 0, "'nodes' must be an odd number, at least three");
 		Set<String> addresses = new HashSet<>();
-		for (NodeSettings server : servers) {
-			Assert.isTrue(addresses.add(server.address()), () -> "'servers' contains %s twice".formatted(server));
+		for (NodeSettings node : nodes) {
+			Assert.isTrue(addresses.add(node.address()), () -> "'nodes' contains %s twice".formatted(node));
 		}
-		this.servers = List.copyOf(servers);
+		this.nodes = List.copyOf(nodes);
 		this.settings = settings;
 		this.wallClock = wallClock;
 	}
 
 	@Override
 	public CompletionStage<Void> start(String instance, StoreListener listener) {
-		Quorum quorum = new Quorum(this.servers, this.settings, this.wallClock, instance, listener);
+		Quorum quorum = new Quorum(this.nodes, this.settings, this.wallClock, instance, listener);
 		this.running = quorum;
 		return quorum.start();
 	}
@@ -186,7 +185,7 @@ public final class RedlockLockStore implements LockStore {
 		Quorum quorum = running();
 		quorum.owners().end(request);
 		Leftover leftover = quorum.scripts().release(request);
-		List<NodeConnection> connected = new ArrayList<>(this.servers.size());
+		List<NodeConnection> connected = new ArrayList<>(this.nodes.size());
 		for (Node node : quorum.nodes()) {
 			NodeConnection connection = node.connection();
 			if (connection != null) {
@@ -321,7 +320,7 @@ public final class RedlockLockStore implements LockStore {
 	 * @return the addresses, in the order in which they are configured
 	 */
 	public List<String> addresses() {
-		return this.servers.stream().map(NodeSettings::address).toList();
+		return this.nodes.stream().map(NodeSettings::address).toList();
 	}
 
 	/**
@@ -344,7 +343,7 @@ public final class RedlockLockStore implements LockStore {
 
 	private int margin(List<NodeStatus> nodes) {
 		int voting = (int) nodes.stream().filter((node) -> node.state().isVoting()).count();
-		return voting - (this.servers.size() / 2 + 1);
+		return voting - (this.nodes.size() / 2 + 1);
 	}
 
 	@Override

@@ -57,28 +57,28 @@ public record RedlockSettings(String keyPrefix, @Nullable Duration nodeTimeout, 
 	}
 
 	/**
-	 * Return how long to wait for the vote of a server on a lock: never so long that too
+	 * Return how long to wait for the vote of a node on a lock: never so long that too
 	 * little of the lease would be left.
 	 */
-	Duration nodeTimeout(NodeSettings server, Duration ttl) {
-		Duration configured = (server.nodeTimeout() != null) ? server.nodeTimeout() : this.nodeTimeout;
+	Duration nodeTimeout(NodeSettings node, Duration ttl) {
+		Duration configured = (node.nodeTimeout() != null) ? node.nodeTimeout() : this.nodeTimeout;
 		// Not Duration.dividedBy(), which is slow, as each node is asked with this
 		return (configured != null) ? min(configured, Duration.ofNanos(ttl.toNanos() / 2))
 				: min(MAX_DEFAULT_NODE_TIMEOUT, Duration.ofNanos(ttl.toNanos() / 20));
 	}
 
 	/**
-	 * Return how long to wait for a connection to a server.
+	 * Return how long to wait for a connection to a node.
 	 */
-	Duration connectTimeout(NodeSettings server) {
-		return (server.connectTimeout() != null) ? server.connectTimeout() : this.connectTimeout;
+	Duration connectTimeout(NodeSettings node) {
+		return (node.connectTimeout() != null) ? node.connectTimeout() : this.connectTimeout;
 	}
 
 	/**
-	 * Return where to connect to for a server, with the time-out for that.
+	 * Return the URI of a node, with its connect time-out.
 	 */
-	RedisURI uri(NodeSettings server) {
-		return RedisURI.builder(server.uri()).withTimeout(connectTimeout(server)).build();
+	RedisURI uri(NodeSettings node) {
+		return RedisURI.builder(node.uri()).withTimeout(connectTimeout(node)).build();
 	}
 
 	private static Duration min(Duration one, Duration other) {
