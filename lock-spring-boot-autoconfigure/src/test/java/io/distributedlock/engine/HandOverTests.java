@@ -390,6 +390,17 @@ class HandOverTests {
 	}
 
 	@Test
+	void fairHolderHasLostItsLeaseWhenTheNextWaiterOfItsInstanceEnters() throws Exception {
+		LockSpec fair = this.spec.withFair(true).withTtl(Duration.ofMinutes(1));
+		LockLease first = this.template.acquire(fair);
+		Future<Boolean> heldBeside = this.template.acquireAsync(fair).thenApply((second) -> first.isHeld());
+		this.store.revocation = Fate.LOSE_REQUEST;
+		this.store.locks.forceRelease("k");
+		assertThat(heldBeside.get(5, TimeUnit.SECONDS)).isFalse();
+		assertThat(first.release()).isEqualTo(ReleaseOutcome.LOST);
+	}
+
+	@Test
 	void fairWaiterDoesNotInheritThePlaceOfAnotherThatGaveUp() throws Exception {
 		LockSpec fair = this.spec.withFair(true).withTtl(Duration.ofSeconds(60));
 		this.store.locks.acquire(OTHER, false);
