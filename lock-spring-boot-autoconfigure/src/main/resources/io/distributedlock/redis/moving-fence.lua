@@ -14,5 +14,10 @@ if ttl == 0 then
   return {last, now}
 end
 local first = math.max(now, last + 1)
-redis.call('SET', KEYS[1], string.format('%.0f', first + tokens - 1), 'PX', math.max(ttl, fence_ttl))
+local keep = math.max(ttl, fence_ttl)
+if last >= now then
+  -- The fence must not expire before the clock has caught up: see take_tokens in hand-over.lua
+  keep = keep + math.min(math.ceil((first + tokens - now) / 1000), 86400000)
+end
+redis.call('SET', KEYS[1], string.format('%.0f', first + tokens - 1), 'PX', keep)
 return {first, now}

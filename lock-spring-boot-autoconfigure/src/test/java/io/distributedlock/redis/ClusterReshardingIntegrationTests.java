@@ -94,6 +94,20 @@ class ClusterReshardingIntegrationTests {
 		cluster.nodes().forEach(RedisServerProcess::flushAll);
 	}
 
+	@Test
+	void fenceThatIsAheadOfTheClockIsKeptUntilTheClockHasCaughtUp() {
+		String fence = LOCK + ":fence";
+		long tenHoursAhead = (System.currentTimeMillis() + Duration.ofHours(10).toMillis()) * 1000;
+		this.source.cli("SET", fence, Long.toString(tenHoursAhead));
+		begin();
+		try (LockLease lease = this.here.acquire(PATIENT)) {
+			assertThat(lease.fencingToken()).isGreaterThan(tenHoursAhead);
+		}
+		Object kept = this.source.cli("PTTL", fence);
+		end();
+		assertThat(Duration.ofMillis((Long) kept)).isGreaterThan(Duration.ofHours(9));
+	}
+
 	/**
 	 * Move one lock that is held and has a waiter, and one that is free.
 	 * @param moved which keys of the lock have moved before it is used again
