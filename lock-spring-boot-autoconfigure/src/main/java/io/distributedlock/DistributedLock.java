@@ -54,9 +54,12 @@ public @interface DistributedLock {
 	// table in docs/annotation.md. LockAttributesTests fail if one is missing, except for
 	// the parser.
 	//
-	// If callers with different values cannot share a lease, add it to QueueKey. A time
-	// needs its limit in LockInterceptorConfiguration. If properties cannot set the
-	// attribute, add it to ONLY_IN_CODE in LockAttributesTests instead of LockOverride.
+	// Some attributes need more:
+	// - callers with different values cannot share a lease: QueueKey
+	// - a duration: its range check in LockInterceptorConfiguration
+	// - a default for all locks: DistributedLockProperties and LockSettings
+	// - useful for scheduled jobs: an alias in ScheduledLock
+	// - not for properties: ONLY_IN_CODE in LockAttributesTests, not LockOverride
 
 	/**
 	 * A {@link #minHold()} for {@code @Scheduled} methods: long enough for only one
@@ -145,7 +148,7 @@ public @interface DistributedLock {
 	 * {@code ttl} is raised to this time.
 	 * <p>
 	 * Use it for work that must not be repeated too soon: a job that all instances start
-	 * at the same time, by clocks that differ, or a message that arrives twice.
+	 * at the same time by their own, differing clocks, or a message that arrives twice.
 	 * @return the shortest time or {@link #BY_SCHEDULE}; if empty, there is none
 	 */
 	String minHold() default "";
@@ -155,7 +158,8 @@ public @interface DistributedLock {
 	 * instances. Callers of different instances keep their order to within the few
 	 * milliseconds that a request takes to reach Redis. If false, the threads of one
 	 * instance pass the lock on among themselves for a moment, which is several times
-	 * faster under contention. Callers that share a lock always keep their order.
+	 * faster under contention. Callers always keep their order if they share the lock, or
+	 * if it has a {@link #minHold()}.
 	 * @return whether to keep the order
 	 */
 	boolean fair() default false;
@@ -163,8 +167,8 @@ public @interface DistributedLock {
 	/**
 	 * Whether other callers may hold the lock at the same time. Readers share it with
 	 * {@link LockMode#SHARED}, and a writer has it alone. Readers and writers take turns.
-	 * A thread that shares the lock cannot also get it alone: the call fails at once with
-	 * a {@link LockAlreadyHeldException}.
+	 * A thread that shares the lock cannot also acquire it exclusively: the call fails at
+	 * once with a {@link LockAlreadyHeldException}.
 	 * @return the mode
 	 */
 	LockMode mode() default LockMode.EXCLUSIVE;
@@ -172,8 +176,8 @@ public @interface DistributedLock {
 	/**
 	 * How many callers may hold the lock at the same time, across all instances: a number
 	 * or {@code ${property}}. The property {@code distributed-lock.locks.<name>.permits}
-	 * changes it without a release. While instances use different numbers, each caller
-	 * uses its own. Not for locks on a quorum of nodes.
+	 * changes it without a code change. While instances use different numbers, each
+	 * caller uses its own. Not for locks on a quorum of nodes.
 	 * @return the number; if empty, there is no limit for shared locks, and otherwise one
 	 */
 	String permits() default "";

@@ -3,7 +3,8 @@ package io.distributedlock;
 /**
  * What happens to the code under a lock when its lease is lost. In any case,
  * {@link LockLease#isHeld()} is false, the {@link LockLease#onLost callbacks} run, and a
- * warning is logged.
+ * warning is logged. By default, a transaction of the thread is rolled back instead of
+ * committed.
  *
  * @since 1.0
  */

@@ -45,7 +45,8 @@ public abstract class ThreadBoundLease implements LockLease {
 	}
 
 	/**
-	 * Return whether this lease has been released, on this thread or another one.
+	 * Return whether this lease no longer belongs to its thread: it was released or
+	 * detached, or the locks were stopped.
 	 * @return whether it is over
 	 */
 	protected abstract boolean isOver();

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 
 import io.distributedlock.LockSpec;
-import io.distributedlock.redis.internal.LockKeys;
+import io.distributedlock.redis.internal.RedisKeys;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
@@ -43,7 +43,7 @@ final class PropertyCheck {
 	}
 
 	static void keyPrefix(String value) {
-		isTrue(LockKeys.isValidPrefix(value), "key-prefix", value,
+		isTrue(RedisKeys.isValidPrefix(value), "key-prefix", value,
 				"It must not be empty and must not contain braces, white space or control characters.");
 	}
 

@@ -241,9 +241,9 @@ final class Contender {
 	}
 
 	/**
-	 * Keep an answer, unless there is one to a later question. An answer after the end is
-	 * ignored: it may name this owner as the holder, and must not replace the answer with
-	 * which the waiter ends.
+	 * Record an answer, unless a later question has already been answered. An answer
+	 * after the end is ignored: it may name this owner as the holder, and must not
+	 * replace the answer with which the waiter ends.
 	 */
 	private synchronized void received(Answer answer) {
 		if (isClosed()) {

@@ -36,8 +36,8 @@ final class Contenders {
 	private static final long INTERVAL = Duration.ofSeconds(1).toNanos();
 
 	/**
-	 * The most questions in that interval. If there are more contenders, the interval is
-	 * longer.
+	 * The maximum number of questions in that interval. If there are more contenders, the
+	 * interval is longer.
 	 */
 	private static final int CONTENDERS_PER_INTERVAL = 2000;
 
@@ -220,7 +220,7 @@ final class Contenders {
 			if (!this.listener.get().granted(contender)) {
 				this.releases.release(contender.request(), 0, false);
 			}
-			// Not earlier, so that the owner can be found at any time
+			// Remove it only now, so that the owner can always be found
 			this.open.remove(contender.request().owner());
 		}
 		else {

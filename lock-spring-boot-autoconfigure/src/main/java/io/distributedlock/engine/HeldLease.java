@@ -11,9 +11,12 @@ import io.distributedlock.store.LockStore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lease, and how long it may be trusted. A thread that acquires the same lock again
- * gets another entry into the lease. The lease belongs to the thread while one of its
- * entries is attached to the thread, and otherwise to no thread.
+ * The state of a lease. {@link Leases} extend and release it, and the {@link LeaseWatch}
+ * renews it.
+ * <p>
+ * A thread that acquires the same lock again gets another entry into the lease. The lease
+ * belongs to the thread while one of its entries is attached to the thread, and otherwise
+ * to no thread.
  * <p>
  * Validity counts from the sending of a command, not from its answer, as the store may
  * have started the lease at any moment between them.
@@ -92,8 +95,7 @@ final class HeldLease implements LockHold {
 	private volatile int attached;
 
 	/**
-	 * Whether the {@link Surroundings} postpone the release of one of the attached
-	 * entries.
+	 * Whether a transaction postpones the release of one of the attached entries.
 	 */
 	private volatile boolean releasePostponed;
 
@@ -144,7 +146,7 @@ final class HeldLease implements LockHold {
 	/**
 	 * Create the lease that the store has granted. It has no {@link #giveTo holder} yet.
 	 * @param fencingToken the first fencing token of the grant
-	 * @param sentAt when the question was sent that began the lease
+	 * @param sentAt when the request that began the lease was sent
 	 */
 	HeldLease(Contender winner, long fencingToken, long sentAt, long now) {
 		this.queueKey = winner.queueKey();
@@ -480,9 +482,9 @@ final class HeldLease implements LockHold {
 	}
 
 	/**
-	 * Return whether this lease can be passed on. The next thread needs a fencing token
-	 * and, as the store is not asked, most of its time to live. Half of that is enough
-	 * for a lease that is renewed.
+	 * Return whether this lease can be passed on. The next thread needs a fencing token.
+	 * As the store is not asked, most of the time to live must also be left, or half of
+	 * it if the lease is renewed.
 	 */
 	boolean isFitToPass(long now) {
 		long ttl = ttl().toNanos();

@@ -55,7 +55,7 @@ final class Leases {
 
 	private final ThreadLeases threadLeases;
 
-	private final Surroundings surroundings;
+	private final TransactionHooks transactionHooks;
 
 	private final AsyncDeadlines deadlines;
 
@@ -75,11 +75,11 @@ final class Leases {
 	/**
 	 * Create leases.
 	 * @param threadLeases the leases of each thread
-	 * @param surroundings the surroundings of the locked sections of each thread
+	 * @param transactionHooks the link to the transaction of each thread
 	 * @param completions runs the dependent stages of releases that did not block
 	 */
 	Leases(LockStore store, LockSettings settings, LockClock clock, LocalQueues queues, LeaseWatch watch,
-			BackgroundReleases backgroundReleases, ThreadLeases threadLeases, Surroundings surroundings,
+			BackgroundReleases backgroundReleases, ThreadLeases threadLeases, TransactionHooks transactionHooks,
 			AsyncDeadlines deadlines, Executor completions, LockListeners listeners, StoreHealth health,
 			Warnings warnings) {
 		this.store = store;
@@ -89,7 +89,7 @@ final class Leases {
 		this.watch = watch;
 		this.backgroundReleases = backgroundReleases;
 		this.threadLeases = threadLeases;
-		this.surroundings = surroundings;
+		this.transactionHooks = transactionHooks;
 		this.deadlines = deadlines;
 		this.completions = completions;
 		this.listeners = listeners;
@@ -339,12 +339,12 @@ final class Leases {
 	}
 
 	/**
-	 * Postpone the release of the last entry of the current thread if it is too early for
-	 * the {@link Surroundings}, as inside of a transaction.
+	 * Postpone the release of the last entry of the current thread until its transaction,
+	 * if any, has completed.
 	 * @return whether it was postponed
 	 */
 	private boolean postponeRelease(HeldLease lease) {
-		if (!lease.isAttachedOnce() || !this.surroundings.postponeRelease(() -> releasePostponed(lease))) {
+		if (!lease.isAttachedOnce() || !this.transactionHooks.postponeRelease(() -> releasePostponed(lease))) {
 			return false;
 		}
 		lease.setReleasePostponed(true);

@@ -63,12 +63,12 @@ final class LockEngine implements StoreListener {
 	/**
 	 * Create an engine.
 	 * @param threadLeases the leases of each thread
-	 * @param surroundings the surroundings of the locked sections of each thread
+	 * @param transactionHooks the link to the transaction of each thread
 	 * @param listeners the listeners of all locks
 	 * @param completions runs the dependent stages of callers that did not block
 	 */
 	LockEngine(LockStore store, LockSettings settings, LockClock clock, ThreadLeases threadLeases,
-			Surroundings surroundings, List<LockListener> listeners, Executor completions) {
+			TransactionHooks transactionHooks, List<LockListener> listeners, Executor completions) {
 		this.store = store;
 		this.settings = settings;
 		this.clock = clock;
@@ -83,7 +83,7 @@ final class LockEngine implements StoreListener {
 		this.watch = new LeaseWatch(store, this.backgroundReleases, this.queues, this.contenders, this.timer, clock,
 				all, this.health, this.warnings, settings.warnHeldLongerThan());
 		this.leases = new Leases(store, settings, clock, this.queues, this.watch, this.backgroundReleases, threadLeases,
-				surroundings, this.deadlines, completions, all, this.health, this.warnings);
+				transactionHooks, this.deadlines, completions, all, this.health, this.warnings);
 		this.waits = new Waits(settings, clock, this.queues, this.contenders, this.leases, this.watch, this.deadlines,
 				all, this.health, this.warnings, completions);
 	}
@@ -204,7 +204,7 @@ final class LockEngine implements StoreListener {
 
 	/**
 	 * Wait until the store has confirmed all releases, including those for which their
-	 * callers did not wait. Each goes through these places in this order.
+	 * callers did not wait. A release passes through the three stages below in order.
 	 */
 	private void awaitReleases(long deadline) throws InterruptedException, TimeoutException {
 		while (this.queues.haveLeases() || this.leases.areBeingReleased() || this.backgroundReleases.arePending()) {

@@ -71,7 +71,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 */
 	private final ThreadLeases threadLeases = new ThreadLeases();
 
-	private volatile Surroundings surroundings = Surroundings.NONE;
+	private volatile TransactionHooks transactionHooks = TransactionHooks.NONE;
 
 	private final Executor completions = CompletionThreads.create();
 
@@ -110,13 +110,12 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	}
 
 	/**
-	 * Set the surroundings of the locked sections of each thread. Must be called before
-	 * the start.
-	 * @param surroundings the surroundings
+	 * Link the locks to the transaction of each thread. Must be called before the start.
+	 * @param transactionHooks the hooks
 	 */
-	public void setSurroundings(Surroundings surroundings) {
-		Assert.notNull(surroundings, "'surroundings' must not be null");
-		this.surroundings = surroundings;
+	public void setTransactionHooks(TransactionHooks transactionHooks) {
+		Assert.notNull(transactionHooks, "'transactionHooks' must not be null");
+		this.transactionHooks = transactionHooks;
 	}
 
 	@Override
@@ -143,7 +142,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	private Waiter blockingWaiter(LockEngine engine, LockSpec spec) {
 		NonBlockingThreads.refuse(spec.key(),
 				"Use acquireAsync, or let the @DistributedLock method return a Mono or Flux.");
-		this.surroundings.beforeAcquire(spec);
+		this.transactionHooks.beforeAcquire(spec);
 		return engine.waits().create(spec, Thread.currentThread());
 	}
 
@@ -302,7 +301,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		try {
 			LockEngine engine = this.engine;
 			if (engine == null) {
-				engine = new LockEngine(this.store, this.settings, this.clock, this.threadLeases, this.surroundings,
+				engine = new LockEngine(this.store, this.settings, this.clock, this.threadLeases, this.transactionHooks,
 						this.listeners, this.completions);
 				startStore(engine);
 				this.engine = engine;

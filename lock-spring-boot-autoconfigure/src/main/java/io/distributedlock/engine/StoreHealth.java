@@ -40,7 +40,7 @@ final class StoreHealth {
 	private final AtomicReference<@Nullable Outage> outage = new AtomicReference<>();
 
 	/**
-	 * Create the health of a store that works.
+	 * Create an instance that initially considers the store healthy.
 	 * @param trial acquires and releases a lock. The stage fails if that is impossible
 	 * @param responseTimeout how long the store has for an answer, in nanoseconds
 	 */
@@ -55,7 +55,7 @@ final class StoreHealth {
 
 	/**
 	 * Record that a call has failed, or was not answered in time. It may be repeated, so
-	 * this is no outage yet. A refusal is no outage either.
+	 * this is not an outage yet. Neither is a refusal.
 	 */
 	void failed(Throwable cause) {
 		LockStoreException failure = storeFailure(cause);

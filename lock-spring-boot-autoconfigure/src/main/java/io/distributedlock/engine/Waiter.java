@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.Assert;
 
 /**
- * A caller that wants a lock, from its call until it gets a lease or gives up. Meanwhile,
- * it blocks its own thread or none.
+ * A caller that wants a lock, from its call until it gets a lease or gives up. It waits
+ * either by blocking its own thread or asynchronously.
  * <p>
  * The waiter is also the future of its outcome: the lease, or null if the lock is busy.
  * Only the thread that has {@link #claim claimed} it completes it.
@@ -50,8 +50,8 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	private volatile int claimed;
 
 	/**
-	 * The lease until the caller is woken with it, by the thread that has claimed this.
-	 * Kept here so that a use of a lock creates no object for it.
+	 * The granted lease, until the thread that claimed this waiter wakes the caller. Kept
+	 * here to avoid an allocation per acquisition.
 	 */
 	private @Nullable HeldLease lease;
 

@@ -251,8 +251,8 @@ final class Waits implements Contenders.Listener {
 	}
 
 	/**
-	 * End the waiters whose wait time is over. They have only waited for this answer, and
-	 * it has given the lock to another thread of this JVM.
+	 * End the waiters whose wait time is over. They were waiting only for this answer,
+	 * which gave the lock to another thread of this JVM.
 	 */
 	private void endOthers(QueueKey queueKey, HeldLease holder) {
 		long now = this.clock.nanoTime();

@@ -38,7 +38,8 @@ final class LockAnnotationParser {
 	private final LockOverrides overrides;
 
 	/**
-	 * The longest time to live on a quorum of nodes, or null if the store is no quorum.
+	 * The longest time to live on a quorum of nodes, or null if the store is not a
+	 * quorum.
 	 */
 	private final @Nullable Duration maxTtl;
 

@@ -51,7 +51,8 @@ import org.springframework.util.ObjectUtils;
 final class LockKeyExpression {
 
 	/**
-	 * The defaults. Spring 7.1 deprecates all constructors, and 7.0.0 has nothing else.
+	 * The default configuration, obtained indirectly: Spring 7.1 deprecates all its
+	 * constructors, and 7.0.0 has no replacement for them.
 	 */
 	private static final SpelParserConfiguration CONFIGURATION = new ExpressionState(new StandardEvaluationContext())
 		.getConfiguration();

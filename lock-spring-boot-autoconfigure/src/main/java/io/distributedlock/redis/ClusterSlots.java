@@ -14,8 +14,8 @@ import java.util.stream.Collectors;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.redis.internal.LockKeys;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.store.LeaseRequest;
 import io.lettuce.core.cluster.SlotHash;
 import org.apache.commons.logging.Log;
@@ -32,9 +32,9 @@ final class ClusterSlots {
 
 	private static final Duration MIN_PATIENCE = Duration.ofMillis(50);
 
-	private final LockKeys keys;
+	private final RedisKeys keys;
 
-	ClusterSlots(LockKeys keys) {
+	ClusterSlots(RedisKeys keys) {
 		this.keys = keys;
 	}
 

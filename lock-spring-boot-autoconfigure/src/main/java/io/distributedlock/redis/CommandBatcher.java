@@ -91,7 +91,7 @@ final class CommandBatcher {
 	private volatile long lastEnd;
 
 	/**
-	 * The end before the silence that was noticed last, and when it was noticed.
+	 * When the most recently detected silence began, and when it was detected.
 	 */
 	private volatile long silentSince = -1;
 

@@ -14,11 +14,11 @@ import java.util.stream.Stream;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.LockCommand.Action;
-import io.distributedlock.redis.internal.GrantSubscription;
+import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.KeyScan;
-import io.distributedlock.redis.internal.LockKeys;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
@@ -72,7 +72,7 @@ public final class RedisLockStore implements LockStore {
 
 	private final RedisConnectionSettings connection;
 
-	private final LockKeys keys;
+	private final RedisKeys keys;
 
 	private final String channels;
 
@@ -114,7 +114,7 @@ public final class RedisLockStore implements LockStore {
 		Assert.notNull(connection, "'connection' must not be null");
 		Assert.isTrue(!fenceTtl.isNegative() && !fenceTtl.isZero(), "'fenceTtl' must be positive");
 		this.connection = connection;
-		this.keys = new LockKeys(keyPrefix);
+		this.keys = new RedisKeys(keyPrefix);
 		this.channels = keyPrefix + "grants:";
 		this.scripts = LockScripts.of(this.channels, fenceTtl, TOKENS_PER_GRANT);
 		this.cluster = RedisConfiguration.isClusterConfiguration(connection.redis());
@@ -125,7 +125,7 @@ public final class RedisLockStore implements LockStore {
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
 		Running current = running();
-		Action action = enqueue ? waitAction(current.grants()) : Action.TRY;
+		Action action = enqueue ? waitAction(current.hints()) : Action.TRY;
 		LockCommand command = command(action, request);
 		if (current.guard() != null) {
 			current.guard().verifyConnection(command);
@@ -140,11 +140,11 @@ public final class RedisLockStore implements LockStore {
 	 * gets no place: the other waiters would have to wait for its next question each
 	 * time.
 	 */
-	private static Action waitAction(GrantSubscription grants) {
-		if (grants.isActive()) {
+	private static Action waitAction(HintSubscription hints) {
+		if (hints.isActive()) {
 			return Action.WAIT;
 		}
-		return grants.isForbidden() ? Action.TRY : Action.POLL;
+		return hints.isForbidden() ? Action.TRY : Action.POLL;
 	}
 
 	/**
@@ -179,7 +179,7 @@ public final class RedisLockStore implements LockStore {
 				return new AcquireReply.Granted(number(grant.get(0)));
 			}
 			if (command.action() == Action.POLL) {
-				current.grants().open();
+				current.hints().open();
 			}
 			List<?> busy = (List<?>) reply;
 			checkAfterTurn(current, request, number(busy.get(4)));
@@ -192,7 +192,7 @@ public final class RedisLockStore implements LockStore {
 	@Override
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
 		Running current = running();
-		Action action = waitAction(current.grants());
+		Action action = waitAction(current.hints());
 		return inEachSlot(requests, (inSlot) -> {
 			List<LockCommand> commands = inSlot.stream().map((request) -> command(action, request)).toList();
 			current.batcher().sendTogether(commands);
@@ -390,14 +390,14 @@ public final class RedisLockStore implements LockStore {
 
 	@Override
 	public void listen() {
-		running().grants().open();
+		running().hints().open();
 	}
 
 	@Override
 	public void verifyListening() {
 		Running current = this.running;
 		if (current != null) {
-			current.grants().verify();
+			current.hints().verify();
 		}
 	}
 
@@ -416,17 +416,17 @@ public final class RedisLockStore implements LockStore {
 		ReplicationGuard guard = (this.replicas.count() > 0)
 				? new ReplicationGuard(factory::connectSeparately, this.replicas) : null;
 		String channel = this.channels + instance;
-		GrantSubscription grants = new GrantSubscription("Redis", factory::connectPubSub, channel, listener);
+		HintSubscription hints = new HintSubscription("Redis", factory::connectPubSub, channel, listener);
 		CommandBatcher batcher = new CommandBatcher(() -> connection.connected().commands(), connection::failed,
 				factory.executor(), this.cluster, this.scripts, this.movingSlot);
 		LockStoreUnavailableException replaced = new LockStoreUnavailableException("The connection was replaced", null);
 		connection.whenReplaced(() -> batcher.abandonCalls(replaced), () -> {
-			grants.openAgain();
+			hints.openAgain();
 			if (guard != null) {
 				guard.reconnect(replaced);
 			}
 		});
-		this.running = new Running(factory, connection, batcher, grants, guard, new ConcurrentHashMap<>());
+		this.running = new Running(factory, connection, batcher, hints, guard, new ConcurrentHashMap<>());
 		CompletionStage<Void> connected = (guard != null)
 				? connection.firstAttempt().thenCompose((ignored) -> guard.firstAttempt()) : connection.firstAttempt();
 		return connected.thenCompose((ignored) -> selfTest(instance));
@@ -452,7 +452,7 @@ public final class RedisLockStore implements LockStore {
 		Running stopped = this.running;
 		this.running = null;
 		if (stopped != null) {
-			stopped.grants().close();
+			stopped.hints().close();
 			stopped.factory().destroy();
 		}
 	}
@@ -480,7 +480,7 @@ public final class RedisLockStore implements LockStore {
 	 * Everything that exists from the start to the stop of the store.
 	 */
 	private record Running(LockConnectionFactory factory, LockConnection<RedisServers> connection,
-			CommandBatcher batcher, GrantSubscription grants, @Nullable ReplicationGuard guard,
+			CommandBatcher batcher, HintSubscription hints, @Nullable ReplicationGuard guard,
 			ConcurrentMap<LeaseRequest, Long> kept) {
 
 	}

@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * <li>The holder learns of a forced release from its next renewal.
  * <li>No list of all locks is available.
  * </ul>
+ * A store may also ignore {@link LeaseRequest#permits()}. All its locks are exclusive
+ * then.
  * <p>
  * No operation blocks. If it is unknown whether an operation took place, its stage fails
  * with a {@link io.distributedlock.LockStoreUnavailableException}. If the store refused
@@ -33,9 +35,9 @@ import org.jspecify.annotations.Nullable;
  * in the order of their calls. Stages may complete on a thread of the store, which must
  * not be blocked.
  * <p>
- * A store with a blocking client therefore runs its operations on threads of its own,
- * those for one key one after the other. For example, it has several executors with one
- * thread each, and the hash of the key selects the executor.
+ * A store with a blocking client therefore runs its operations on its own threads,
+ * sequentially for each key. For example, it has several executors with one thread each,
+ * and the hash of the key selects the executor.
  *
  * @since 1.0
  */
@@ -109,7 +111,7 @@ public interface LockStore {
 	CompletionStage<Boolean> release(LeaseRequest request);
 
 	/**
-	 * Keep a lock that its owner has released for a while, and then let it end by itself.
+	 * Keep a lock for a while after its owner has released it, and then let it expire.
 	 * Unlike {@link #renew}, this also shortens the time to live. Soon after that time,
 	 * waiters notice that the lock is free.
 	 * <p>

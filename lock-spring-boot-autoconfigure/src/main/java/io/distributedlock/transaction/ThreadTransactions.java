@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import io.distributedlock.LockException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
-import io.distributedlock.engine.Surroundings;
+import io.distributedlock.engine.TransactionHooks;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -28,7 +28,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  *
  * @since 1.0
  */
-public final class ThreadTransactions implements Surroundings {
+public final class ThreadTransactions implements TransactionHooks {
 
 	private static final Log logger = LogFactory.getLog(ThreadTransactions.class);
 

@@ -20,8 +20,8 @@ final class TransactionLocks implements TransactionSynchronization {
 	private static final Log logger = LogFactory.getLog(TransactionLocks.class);
 
 	/**
-	 * The locks of the latest transaction of the thread that another one has replaced as
-	 * the current one.
+	 * The locks of the transaction that was current on this thread before an inner one
+	 * replaced it.
 	 */
 	private static final ThreadLocal<@Nullable TransactionLocks> REPLACED = new ThreadLocal<>();
 
@@ -120,7 +120,7 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
-	 * Return the locks of the next transaction around this one that goes on meanwhile. A
+	 * Return the locks of the nearest enclosing transaction that is still active. A
 	 * transaction suspends those of the same transaction manager, but not those of
 	 * others.
 	 */

@@ -38,8 +38,8 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 	 * Create a post-processor.
 	 * @param commitGuard whether to prevent the commit of a transaction if its thread has
 	 * lost a lock
-	 * @param transactions supplies the surroundings of each {@link LockTemplate}, when
-	 * the template is created and not before
+	 * @param transactions supplies the hooks of each {@link LockTemplate}, when the
+	 * template is created and not before
 	 */
 	public TransactionPostProcessor(boolean commitGuard, Supplier<ThreadTransactions> transactions) {
 		this.guard = commitGuard ? new CommitGuard() : null;
@@ -72,7 +72,7 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 
 	private Object process(Object bean) {
 		if (bean instanceof LockTemplate template) {
-			template.setSurroundings(this.transactions.get());
+			template.setTransactionHooks(this.transactions.get());
 		}
 		if (bean instanceof ConfigurableTransactionManager transactionManager) {
 			addListener(transactionManager, new TransactionStart(transactionManager));

@@ -1,7 +1,7 @@
 -- Functions that acquire.lua, release.lua, keep.lua and force-release.lua share. The store writes its constants before them, as
 -- each argument of a script costs Redis as much as half a command:
 --
--- channels   prefix of the channels on which instances are told of their grants
+-- channels   prefix of the channels on which instances get their hints
 -- fence_ttl  shortest time to live of a fence, in milliseconds, as text
 -- tokens     number of fencing tokens of a grant
 --
@@ -28,7 +28,7 @@ local function take_tokens(fence, ttl)
   local last = token_in(call('SET', fence, first + tokens - 1, 'PX', keep, 'GET'))
   if last and last >= first then
     first = last + 1
-    -- Tokens that are taken faster than microseconds pass are ahead of the time. The fence must not expire before the time has
+    -- Tokens taken faster than one per microsecond run ahead of the clock. The fence must not expire before the time has
     -- caught up, but a clock that was once far ahead must not keep it for more than a day
     keep = keep + math.min(math.ceil((first + tokens - now()) / 1000), 86400000)
     call('SET', fence, first + tokens - 1, 'PX', keep)
@@ -70,7 +70,7 @@ end
 
 -- Serves the waiters of a lock that is free, or that its owner is leaving. The first waiter is told to ask, and the lock is kept
 -- for it for a moment. Its question starts the full time to live.
--- The score of a waiter in the queue is twice the time in microseconds since which it waits, plus one if it polls because it does
+-- The score of a waiter in the queue is twice the time in microseconds at which it began to wait, plus one if it polls because it does
 -- not hear of its turn (yet). The score is 0 from the turn of a waiter until its question, or negative if others share the lock.
 -- Returns the number of milliseconds for which the lock is kept, or 0 if there are no waiters.
 local function serve(lock, fence, queue, leaving)

@@ -1,4 +1,4 @@
--- Does with the key of a lock alone what the other scripts do with all its keys. While a slot moves from one node of a Cluster to
+-- Does what the other scripts do, but uses only the main key of the lock. While a slot moves from one node of a Cluster to
 -- another, some keys of a lock may have moved and others not, and no script can use them together. The lock is not handed over:
 -- waiters have to ask.
 --

@@ -1,5 +1,5 @@
 -- Renews leases. A lease is renewed only if its owner still holds the lock, and is never shortened. The fence lasts at least as
--- long as the lock, because it shows since when the lock is held.
+-- long as the lock, because it shows when the lock was acquired.
 --
 -- KEYS[2i-1]  a lock: string, the token of the holder, with a time to live
 -- KEYS[2i]    its fence: string, the last fencing token given out, with a time to live

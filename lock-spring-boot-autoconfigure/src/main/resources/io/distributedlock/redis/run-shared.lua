@@ -18,7 +18,7 @@ local function run(i)
   local action, owner, ttl = ARGV[3 * i - 2], ARGV[3 * i - 1], ARGV[3 * i]
   local accepts_others = holders ~= lock
   if not accepts_others then
-    -- An exclusive owner may queue up without a look
+    -- An exclusive owner may queue up without calling look()
     known_lock = nil
   end
   if action == 'renew' then

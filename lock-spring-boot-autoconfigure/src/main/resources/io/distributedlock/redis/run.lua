@@ -1,9 +1,9 @@
--- Acquires and releases several locks, one after the other. So many threads of an instance share one script call.
+-- Acquires and releases several locks, one after the other. This lets many threads of an instance share one script call.
 -- An error with one lock does not affect the others.
 --
 -- KEYS[3i-2]  a lock: string, the token of the holder, with a time to live
 -- KEYS[3i-1]  its fence: string, the last fencing token given out, with a time to live
--- KEYS[3i]    its queue: sorted set, the owner token of each waiter by the time since which it waits, with a time to live
+-- KEYS[3i]    its queue: sorted set, the owner token of each waiter by when it began to wait, with a time to live
 -- ARGV[3i-2]  what to do with lock i: 'try', 'wait <microseconds>' or 'poll <microseconds>' to acquire it, or 'release'
 -- ARGV[3i-1]  token of the owner
 -- ARGV[3i]    time to live with which the owner asks for it, in milliseconds

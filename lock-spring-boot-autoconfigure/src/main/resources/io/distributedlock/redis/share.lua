@@ -1,5 +1,5 @@
 -- Functions for owners that accept others: shared locks and permits. They use only commands that exclusive locks use, too, so that
--- no user needs more rights.
+-- the Redis user needs no extra permissions.
 --
 -- The string of the lock has the holder whose lease ends last. The others are in the sorted set `holders`, by the end of their
 -- leases in milliseconds since 1970.
@@ -14,7 +14,7 @@ local function score(set, member)
 end
 
 -- The lock that the previous action of this script has left shared and without waiters, the owner in its string, and the first
--- token of its last grant. So the many readers in one call do not read them again and again. The next look uses this up.
+-- token of its last grant. So the many readers in one call do not read them again and again. The next look() clears this cache.
 local known_lock, known_last, known_token
 
 -- Returns the owner in the string, whether others may hold the lock with it, and whether there are waiters.
@@ -127,7 +127,7 @@ local wave = 100
 
 -- Lets the first waiters join the holders, as many as may. Each has a place for a moment, until it asks. Until then, its score in
 -- the queue is the end of that time in milliseconds, as a negative number.
--- If one has not asked in time, it is dead, hung or slow, and others may be, too. So the next get no places. They leave the queue
+-- If one has not asked in time, it is dead, hung or slow, and others may be, too. So later waiters get no places. They leave the queue
 -- and are told to ask again, as in call_roll.
 -- Returns the number of milliseconds after which to check whether those with a place have asked, or 0.
 local function admit(lock, queue, holders, asker)

@@ -50,7 +50,7 @@ class RedlockLockStoreConfigurationTests {
 				.hasSingleBean(RedisConnectionFactory.class);
 			assertThat(context.getBean(RedlockLockStore.class)).extracting("settings")
 				.isEqualTo(RedlockSettings.defaults());
-			assertThat(servers(context)).extracting(NodeSettings::address)
+			assertThat(nodes(context)).extracting(NodeSettings::address)
 				.containsExactly("127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3");
 		});
 	}
@@ -103,7 +103,7 @@ class RedlockLockStoreConfigurationTests {
 				"distributed-lock.redlock.nodes[2].uri=redis://three", "distributed-lock.redlock.username=all",
 				"distributed-lock.redlock.password=shared")
 			.run((context) -> {
-				List<NodeSettings> servers = servers(context);
+				List<NodeSettings> servers = nodes(context);
 				assertThat(servers).extracting(NodeSettings::address)
 					.containsExactly("one:6379", "two:7000", "three:6379");
 				assertThat(servers).extracting((server) -> server.uri().isSsl()).containsExactly(false, true, false);
@@ -123,9 +123,9 @@ class RedlockLockStoreConfigurationTests {
 					"distributed-lock.redlock.nodes[1].uri=redis://two",
 					"distributed-lock.redlock.nodes[2].uri=redis://three")
 			.run((context) -> {
-				assertThat(servers(context)).extracting(NodeSettings::nodeTimeout)
+				assertThat(nodes(context)).extracting(NodeSettings::nodeTimeout)
 					.containsExactly(Duration.ofMillis(200), null, null);
-				assertThat(servers(context)).extracting(NodeSettings::connectTimeout)
+				assertThat(nodes(context)).extracting(NodeSettings::connectTimeout)
 					.containsExactly(Duration.ofSeconds(3), null, null);
 			});
 		String property = "distributed-lock.redlock.nodes[1].node-timeout=0";
@@ -144,7 +144,7 @@ class RedlockLockStoreConfigurationTests {
 			.withPropertyValues(NODES, "distributed-lock.redlock.ssl-bundle=nodes",
 					"spring.ssl.bundle.pem.nodes.options.enabled-protocols=TLSv1.3",
 					"spring.ssl.bundle.pem.nodes.truststore.certificate=")
-			.run((context) -> assertThat(servers(context)).allSatisfy((server) -> {
+			.run((context) -> assertThat(nodes(context)).allSatisfy((server) -> {
 				assertThat(server.uri().isSsl()).isTrue();
 				assertThat(server.sslOptions().getProtocols()).containsExactly("TLSv1.3");
 			}));
@@ -195,8 +195,8 @@ class RedlockLockStoreConfigurationTests {
 	}
 
 	@SuppressWarnings("unchecked")
-	private static List<NodeSettings> servers(AssertableApplicationContext context) {
-		return (List<NodeSettings>) ReflectionTestUtils.getField(context.getBean(RedlockLockStore.class), "servers");
+	private static List<NodeSettings> nodes(AssertableApplicationContext context) {
+		return (List<NodeSettings>) ReflectionTestUtils.getField(context.getBean(RedlockLockStore.class), "nodes");
 	}
 
 	private static String credentials(NodeSettings server) {

@@ -17,7 +17,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.ReleaseMode;
-import io.distributedlock.redis.internal.LockKeys;
+import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.testsupport.FaultProxy;
 import io.distributedlock.testsupport.Oracle;
@@ -307,7 +307,7 @@ class ReplicationIntegrationTests {
 	@Tag("representative")
 	void confirmationRenewsOnlyTheLockOfItsOwner() {
 		LeaseRequest request = new LeaseRequest("k", "guarded@host/1:a#1", Duration.ofSeconds(20));
-		LockCommand command = new LockCommand(LockCommand.Action.TRY, new LockKeys("lock:").all("k"), request);
+		LockCommand command = new LockCommand(LockCommand.Action.TRY, new RedisKeys("lock:").all("k"), request);
 		RedisClient client = RedisClient
 			.create(RedisURI.create(this.redis.master().host(), this.redis.master().port()));
 		try {

@@ -42,7 +42,7 @@ public final class KeyScan {
 
 	private final Nodes nodes;
 
-	private final LockKeys keys;
+	private final RedisKeys keys;
 
 	private final int size;
 
@@ -59,7 +59,7 @@ public final class KeyScan {
 	 * @param size about how many keys to find
 	 * @param inspector returns the state of a lock. Locks without a holder are left out
 	 */
-	public KeyScan(Nodes nodes, LockKeys keys, int size, Function<Found, CompletionStage<LockState>> inspector) {
+	public KeyScan(Nodes nodes, RedisKeys keys, int size, Function<Found, CompletionStage<LockState>> inspector) {
 		this.nodes = nodes;
 		this.keys = keys;
 		this.size = size;
@@ -144,7 +144,7 @@ public final class KeyScan {
 	/**
 	 * Lock that was found.
 	 *
-	 * @param key its key, as {@link LockKeys#key} returns it
+	 * @param key its key, as {@link RedisKeys#key} returns it
 	 * @param lock its Redis key
 	 * @param node the id of the first node on which this page has found it
 	 */

@@ -18,8 +18,8 @@ import java.util.regex.Pattern;
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.EvictionPolicy;
-import io.distributedlock.redis.internal.LockKeys;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.redis.internal.Replies;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisClient;
@@ -211,7 +211,7 @@ final class Node {
 	 * refuses a command for keys in different slots.
 	 */
 	private CompletionStage<Void> refuseCluster(StatefulRedisConnection<byte[], byte[]> connected) {
-		LockKeys keys = new LockKeys(this.settings.keyPrefix());
+		RedisKeys keys = new RedisKeys(this.settings.keyPrefix());
 		return connected.async().exists(keys.lock("a"), keys.lock("b")).handle((count, failure) -> {
 			String message = (failure != null) ? String.valueOf(RedisErrors.unwrap(failure).getMessage()) : "";
 			if (WRONG_KIND.matcher(message).find()) {

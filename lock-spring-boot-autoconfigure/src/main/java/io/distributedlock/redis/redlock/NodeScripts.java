@@ -9,8 +9,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-import io.distributedlock.redis.internal.LockKeys;
 import io.distributedlock.redis.internal.LuaScript;
+import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
@@ -52,7 +52,7 @@ final class NodeScripts {
 	 */
 	private static final String READERS = "readers@quorum/0:shared#";
 
-	private final LockKeys keys;
+	private final RedisKeys keys;
 
 	private final String channels;
 
@@ -61,7 +61,7 @@ final class NodeScripts {
 	private final Duration maxTtl;
 
 	NodeScripts(RedlockSettings settings) {
-		this.keys = new LockKeys(settings.keyPrefix());
+		this.keys = new RedisKeys(settings.keyPrefix());
 		this.channels = settings.keyPrefix() + "hints:";
 		this.fenceTtl = settings.fenceTtl();
 		this.maxTtl = settings.maxTtl();
@@ -267,7 +267,7 @@ final class NodeScripts {
 	/**
 	 * Return the names of the keys in Redis.
 	 */
-	LockKeys keys() {
+	RedisKeys keys() {
 		return this.keys;
 	}
 

@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.internal.FixedPubSubNodes;
-import io.distributedlock.redis.internal.GrantSubscription;
+import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.LockClientResources;
 import io.distributedlock.redis.internal.PubSubNodes;
 import io.distributedlock.redis.internal.RedisErrors;
@@ -71,7 +71,7 @@ final class Quorum {
 
 	private final List<Node> nodes = new ArrayList<>();
 
-	private final List<GrantSubscription> subscriptions = new ArrayList<>();
+	private final List<HintSubscription> subscriptions = new ArrayList<>();
 
 	private final QuorumOwners owners;
 
@@ -101,7 +101,7 @@ final class Quorum {
 		// have lost its votes
 		Node node = new Node(nodeSettings, this.settings, client(nodeSettings, false), this.wallClock, this);
 		this.nodes.add(node);
-		this.subscriptions.add(new GrantSubscription("Redlock node " + nodeSettings, () -> subscriber(nodeSettings),
+		this.subscriptions.add(new HintSubscription("Redlock node " + nodeSettings, () -> subscriber(nodeSettings),
 				channel, new StoreListener() {
 
 					@Override
@@ -233,7 +233,7 @@ final class Quorum {
 	}
 
 	void verifyListening() {
-		this.subscriptions.forEach(GrantSubscription::verify);
+		this.subscriptions.forEach(HintSubscription::verify);
 	}
 
 	/**
@@ -241,7 +241,7 @@ final class Quorum {
 	 */
 	boolean isListening() {
 		int active = 0;
-		for (GrantSubscription subscription : this.subscriptions) {
+		for (HintSubscription subscription : this.subscriptions) {
 			active += subscription.isActive() ? 1 : 0;
 		}
 		return active >= majority();
@@ -362,7 +362,7 @@ final class Quorum {
 	}
 
 	void stop() {
-		this.subscriptions.forEach(GrantSubscription::close);
+		this.subscriptions.forEach(HintSubscription::close);
 		this.timer.stop();
 		CompletableFuture<?>[] closed = this.nodes.stream()
 			.map((node) -> node.close().toCompletableFuture())

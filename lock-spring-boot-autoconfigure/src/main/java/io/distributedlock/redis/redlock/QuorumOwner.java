@@ -680,8 +680,8 @@ final class QuorumOwner implements ScriptCall.Sender {
 		}
 
 		/**
-		 * Return why too few nodes have answered. If so many refuse for good that the
-		 * others are no majority, that is the refusal.
+		 * Return why too few nodes have answered. If so many refuse permanently that the
+		 * rest cannot form a majority, return their refusal.
 		 */
 		LockStoreException failure() {
 			LockStoreException refusal = null;

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.internal.EvictionPolicy;
-import io.distributedlock.redis.internal.GrantSubscription;
+import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.AcquireReply;
@@ -248,11 +248,10 @@ public final class RedlockLockStore implements LockStore {
 		if (end > 0) {
 			String channel = quorum.scripts().channel(holder.substring(0, end));
 			quorum.connected()
-				.forEach(
-						(node) -> node.publish(channel, GrantSubscription.REVOKED + holder).exceptionally((failure) -> {
-							logger.debug("Could not tell '%s' on a Redlock node".formatted(channel), failure);
-							return 0L;
-						}));
+				.forEach((node) -> node.publish(channel, HintSubscription.REVOKED + holder).exceptionally((failure) -> {
+					logger.debug("Could not tell '%s' on a Redlock node".formatted(channel), failure);
+					return 0L;
+				}));
 		}
 	}
 

@@ -3,7 +3,7 @@ package io.distributedlock.redis.redlock;
 import java.time.Duration;
 
 import io.distributedlock.LockSpec;
-import io.distributedlock.redis.internal.LockKeys;
+import io.distributedlock.redis.internal.RedisKeys;
 import io.lettuce.core.RedisURI;
 import org.jspecify.annotations.Nullable;
 
@@ -38,7 +38,7 @@ public record RedlockSettings(String keyPrefix, @Nullable Duration nodeTimeout, 
 	 * Check the settings.
 	 */
 	public RedlockSettings {
-		Assert.isTrue(LockKeys.isValidPrefix(keyPrefix),
+		Assert.isTrue(RedisKeys.isValidPrefix(keyPrefix),
 				"'keyPrefix' must not be empty and must not contain braces, white space or control characters");
 		Assert.isTrue(nodeTimeout == null || isPositive(nodeTimeout), "'nodeTimeout' must be positive");
 		Assert.isTrue(isPositive(connectTimeout), "'connectTimeout' must be positive");

@@ -9,7 +9,7 @@ local readers = 'readers@quorum/0:shared#'
 local function score(set, owner)
   -- A full server refuses to add anything, unless the script has removed something before, even if that was not there
   redis.call('ZREM', set, 'nobody')
-  -- This changes nothing, and needs no right that exclusive owners do not need
+  -- This changes nothing, and needs only the permissions that exclusive owners need
   return tonumber(redis.call('ZADD', set, 'XX', 'INCR', '0', owner) or 0)
 end
 

@@ -1,6 +1,6 @@
 -- Renews leases on one node. A lease is renewed only if its owner still has the vote, and is never shortened. The node may have
 -- voted for earlier tokens. From now on the vote is for those of the lease, and a withdrawal of the earlier ones has no effect.
--- The fence lasts at least as long as the lock, because it shows since when the lock is held.
+-- The fence lasts at least as long as the lock, because it shows when the lock was acquired.
 --
 -- KEYS     the locks; the keys beside them are those of acquire.lua
 -- ARGV[1]  shortest time to live of a fence, in milliseconds

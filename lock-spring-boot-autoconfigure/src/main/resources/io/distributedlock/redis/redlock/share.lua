@@ -77,7 +77,7 @@ function scripts.keep(owner, ttl)
   if not reads(lock, owner) then
     return 0
   end
-  -- The keys beside the lock must last as long, also if this is longer than the lease
+  -- The keys beside the lock must last just as long, even if this is longer than the lease
   read(lock, owner, ttl)
   redis.call('ZADD', lock .. ':readers', millis() + ttl, owner)
   expire_with_last(lock)

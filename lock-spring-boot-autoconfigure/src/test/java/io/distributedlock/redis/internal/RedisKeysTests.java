@@ -12,9 +12,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-class LockKeysTests {
+class RedisKeysTests {
 
-	private final LockKeys keys = new LockKeys("lock:");
+	private final RedisKeys keys = new RedisKeys("lock:");
 
 	@ParameterizedTest
 	@CsvSource({ "42, lock:{42}", "orders::42, lock:{orders::42}", "a/b@c.d#e, lock:{a/b@c.d#e}",
@@ -22,7 +22,7 @@ class LockKeysTests {
 			"'\t', lock:{%09}", "'\u00A0', lock:{%C2%A0}", "'\u2028', lock:{%E2%80%A8}", "'\uDD12', lock:{%uDD12}" })
 	void keyStaysReadable(String key, String expected) {
 		assertThat(text(this.keys.lock(key))).isEqualTo(expected);
-		assertThat(List.of(this.keys.all(key))).extracting(LockKeysTests::text)
+		assertThat(List.of(this.keys.all(key))).extracting(RedisKeysTests::text)
 			.containsExactly(expected, expected + ":fence", expected + ":queue");
 	}
 
@@ -61,7 +61,7 @@ class LockKeysTests {
 	@Test
 	void patternEscapesThePrefixAndMatchesOnlyLocks() {
 		assertThat(this.keys.pattern()).isEqualTo("lock:{*}");
-		assertThat(new LockKeys("a*b?[c]\\:").pattern()).isEqualTo("a\\*b\\?\\[c\\]\\\\:{*}");
+		assertThat(new RedisKeys("a*b?[c]\\:").pattern()).isEqualTo("a\\*b\\?\\[c\\]\\\\:{*}");
 	}
 
 	@ParameterizedTest
@@ -88,8 +88,8 @@ class LockKeysTests {
 	@ParameterizedTest
 	@ValueSource(strings = { "", "a{b", "a}b", "a b", "a\n" })
 	void prefixThatChangesTheHashTagIsRefused(String prefix) {
-		assertThat(LockKeys.isValidPrefix(prefix)).isFalse();
-		assertThatIllegalArgumentException().isThrownBy(() -> new LockKeys(prefix)).withMessageContaining("'prefix'");
+		assertThat(RedisKeys.isValidPrefix(prefix)).isFalse();
+		assertThatIllegalArgumentException().isThrownBy(() -> new RedisKeys(prefix)).withMessageContaining("'prefix'");
 	}
 
 	private static String text(byte[] key) {

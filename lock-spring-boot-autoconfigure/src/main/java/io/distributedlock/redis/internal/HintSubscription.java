@@ -29,7 +29,7 @@ import org.springframework.core.NestedExceptionUtils;
  *
  * @since 1.0
  */
-public final class GrantSubscription {
+public final class HintSubscription {
 
 	private enum State {
 
@@ -37,7 +37,7 @@ public final class GrantSubscription {
 
 	}
 
-	private static final Log logger = LogFactory.getLog(GrantSubscription.class);
+	private static final Log logger = LogFactory.getLog(HintSubscription.class);
 
 	/**
 	 * Start of the message for the holder of a lock that was released by force. Its owner
@@ -83,7 +83,7 @@ public final class GrantSubscription {
 	 * @param channel the name of the channel of this instance
 	 * @param listener receives the messages
 	 */
-	public GrantSubscription(String server, Supplier<PubSubNodes> connector, String channel, StoreListener listener) {
+	public HintSubscription(String server, Supplier<PubSubNodes> connector, String channel, StoreListener listener) {
 		this.server = server;
 		this.connector = connector;
 		this.channel = channel;
@@ -278,17 +278,17 @@ public final class GrantSubscription {
 		@Override
 		public void message(String from, String message) {
 			if (message.startsWith(REVOKED)) {
-				GrantSubscription.this.listener.revoked(message.substring(REVOKED.length()));
+				HintSubscription.this.listener.revoked(message.substring(REVOKED.length()));
 			}
 			else if (!message.isEmpty()) {
-				GrantSubscription.this.listener.hinted(message);
+				HintSubscription.this.listener.hinted(message);
 			}
 		}
 
 		@Override
 		public void subscribed(String to, long count) {
-			if (GrantSubscription.this.state.get() == State.OPEN) {
-				GrantSubscription.this.listener.checkAll();
+			if (HintSubscription.this.state.get() == State.OPEN) {
+				HintSubscription.this.listener.checkAll();
 			}
 		}
 

@@ -3,17 +3,17 @@ package io.distributedlock.engine;
 import io.distributedlock.LockSpec;
 
 /**
- * The surroundings of the locked sections of a thread, such as a transaction, which may
- * begin before the lock is acquired and end after its release.
+ * Links locks to the transaction of a thread, which may begin before the lock is acquired
+ * and end after its release.
  *
  * @since 1.0
  */
-public interface Surroundings {
+public interface TransactionHooks {
 
 	/**
-	 * No surroundings.
+	 * The hooks of an application without transactions.
 	 */
-	Surroundings NONE = new Surroundings() {
+	TransactionHooks NONE = new TransactionHooks() {
 
 		@Override
 		public void beforeAcquire(LockSpec spec) {

@@ -23,7 +23,7 @@ import org.springframework.util.Assert;
  *
  * @since 1.0
  */
-public final class LockKeys {
+public final class RedisKeys {
 
 	private static final int MAX_LENGTH = 512;
 
@@ -47,7 +47,7 @@ public final class LockKeys {
 	 * Create keys.
 	 * @param prefix the prefix of all of them
 	 */
-	public LockKeys(String prefix) {
+	public RedisKeys(String prefix) {
 		Assert.isTrue(isValidPrefix(prefix),
 				"'prefix' must not be empty and must not contain '{', '}', white space or control characters");
 		this.prefix = prefix + "{";
@@ -60,7 +60,7 @@ public final class LockKeys {
 	 * @return whether it can be used
 	 */
 	public static boolean isValidPrefix(String prefix) {
-		return !prefix.isEmpty() && prefix.chars().noneMatch(LockKeys::isUnsafe);
+		return !prefix.isEmpty() && prefix.chars().noneMatch(RedisKeys::isUnsafe);
 	}
 
 	/**
