@@ -179,7 +179,7 @@ final class LockEngine implements StoreListener {
 
 	/**
 	 * End all waits, release all locks, and stop the timer. Takes at most slightly longer
-	 * than the release time-out.
+	 * than the release time-out, and another second if a listener blocks the timer.
 	 */
 	void stop() {
 		this.waits.close();

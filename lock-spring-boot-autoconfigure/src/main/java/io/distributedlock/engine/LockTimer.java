@@ -52,8 +52,18 @@ final class LockTimer {
 		}
 	}
 
+	/**
+	 * Drop the planned tasks, and wait up to a second for the one that runs. It may still
+	 * use the store and the listeners, which are stopped next.
+	 */
 	void stop() {
 		this.executor.shutdownNow();
+		try {
+			this.executor.awaitTermination(1, TimeUnit.SECONDS);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+		}
 	}
 
 	/**

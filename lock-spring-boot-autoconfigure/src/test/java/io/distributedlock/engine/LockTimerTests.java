@@ -1,0 +1,51 @@
+package io.distributedlock.engine;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Tests for {@link LockTimer}.
+ */
+@Timeout(30)
+class LockTimerTests {
+
+	private final LockTimer timer = new LockTimer();
+
+	private final CompletableFuture<Boolean> work = new CompletableFuture<>();
+
+	private final AtomicBoolean ended = new AtomicBoolean();
+
+	@Test
+	void stopWaitsForTheRunningTask() throws InterruptedException {
+		startTask();
+		CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS, Runnable::run)
+			.execute(() -> this.work.complete(true));
+		this.timer.stop();
+		assertThat(this.ended).isTrue();
+	}
+
+	@Test
+	void stopReturnsEvenIfTheRunningTaskHangs() throws InterruptedException {
+		startTask();
+		this.timer.stop();
+		assertThat(this.ended).isFalse();
+		this.work.complete(true);
+	}
+
+	private void startTask() throws InterruptedException {
+		CountDownLatch started = new CountDownLatch(1);
+		this.timer.schedule(() -> {
+			started.countDown();
+			this.ended.set(this.work.join());
+		}, 0);
+		started.await();
+	}
+
+}
