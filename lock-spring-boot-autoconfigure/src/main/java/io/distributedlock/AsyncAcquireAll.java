@@ -10,12 +10,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Acquires several locks one after the other without blocking, all of them or none. If a
- * caller cancels or completes the result first, the wait ends, and the locks that were
+ * caller cancels or completes this future first, the wait ends, and the locks that were
  * acquired until then are released.
  */
-final class AsyncAcquireAll {
-
-	private final CompletableFuture<LockLeases> result = new CompletableFuture<>();
+final class AsyncAcquireAll extends CompletableFuture<LockLeases> {
 
 	private final LockOperations operations;
 
@@ -41,16 +39,14 @@ final class AsyncAcquireAll {
 
 	CompletableFuture<LockLeases> start() {
 		acquireMissing();
-		CompletionStage<LockLeases> ended = this.result;
-		ended.whenComplete((leases, failure) -> cancelWait());
-		return this.result;
+		return this;
 	}
 
 	private void acquireMissing() {
 		while (this.held.size() < this.specs.size()) {
 			CompletableFuture<LockLease> next = acquireNext();
 			this.current = next;
-			if (this.result.isDone()) {
+			if (isDone()) {
 				next.cancel(true);
 			}
 			if (!next.isDone()) {
@@ -61,7 +57,7 @@ final class AsyncAcquireAll {
 				return;
 			}
 		}
-		if (!this.result.complete(LockLeases.of(this.held))) {
+		if (!super.complete(LockLeases.of(this.held))) {
 			LockLeases.discardAll(this.held);
 		}
 	}
@@ -96,7 +92,7 @@ final class AsyncAcquireAll {
 		if (lease != null) {
 			this.held.add(lease);
 		}
-		if (failure == null && !this.result.isDone()) {
+		if (failure == null && !isDone()) {
 			return true;
 		}
 		CompletionStage<?> discarded = LockLeases.allOf(LockLeases.discardAll(this.held));
@@ -107,15 +103,35 @@ final class AsyncAcquireAll {
 	}
 
 	private void fail(Throwable failure) {
-		this.result.completeExceptionally((failure instanceof LockNotAcquiredException busy)
+		super.completeExceptionally((failure instanceof LockNotAcquiredException busy)
 				? LockLeases.withTotalWait(busy, this.start) : failure);
 	}
 
-	private void cancelWait() {
+	@Override
+	public boolean cancel(boolean mayInterruptIfRunning) {
+		return super.cancel(mayInterruptIfRunning) && cancelWait();
+	}
+
+	@Override
+	public boolean complete(LockLeases value) {
+		return super.complete(value) && cancelWait();
+	}
+
+	@Override
+	public boolean completeExceptionally(Throwable failure) {
+		return super.completeExceptionally(failure) && cancelWait();
+	}
+
+	/**
+	 * End the wait on the thread that gives up. A dependent stage might run on another
+	 * thread, after the caller has continued.
+	 */
+	private boolean cancelWait() {
 		CompletableFuture<LockLease> wait = this.current;
 		if (wait != null) {
 			wait.cancel(true);
 		}
+		return true;
 	}
 
 }

@@ -35,9 +35,9 @@ class LockTransactionConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static TransactionPostProcessor distributedLockTransactionPostProcessor(
-			ObjectProvider<ThreadTransactions> transactions, Environment environment) {
-		return new TransactionPostProcessor(properties(environment).isCommitGuard(), transactions::getObject);
+	static TransactionPostProcessor distributedLockTransactionPostProcessor(ThreadTransactions transactions,
+			Environment environment) {
+		return new TransactionPostProcessor(properties(environment).isCommitGuard(), transactions);
 	}
 
 	@Bean

@@ -1,7 +1,5 @@
 package io.distributedlock.transaction;
 
-import java.util.function.Supplier;
-
 import io.distributedlock.LockOperations;
 import io.distributedlock.engine.LockTemplate;
 import org.apache.commons.logging.Log;
@@ -20,9 +18,9 @@ import org.springframework.transaction.support.AbstractPlatformTransactionManage
  * released inside a transaction is kept until the transaction has completed, and no
  * transaction is committed if its thread has lost a lock.
  * <p>
- * Depends on no bean, and is the first post-processor, so that it sees all locks and
- * transaction managers. Internal: the auto-configuration defines it as an infrastructure
- * bean.
+ * Depends on no bean of the application, and is the first post-processor, so that it sees
+ * all locks and transaction managers. Internal: the auto-configuration defines it as an
+ * infrastructure bean.
  *
  * @since 1.0
  */
@@ -32,16 +30,15 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 
 	private final @Nullable CommitGuard guard;
 
-	private final Supplier<ThreadTransactions> transactions;
+	private final ThreadTransactions transactions;
 
 	/**
 	 * Create a post-processor.
 	 * @param commitGuard whether to prevent the commit of a transaction if its thread has
 	 * lost a lock
-	 * @param transactions supplies the hooks of each {@link LockTemplate}, when the
-	 * template is created and not before
+	 * @param transactions the hooks of each {@link LockTemplate}
 	 */
-	public TransactionPostProcessor(boolean commitGuard, Supplier<ThreadTransactions> transactions) {
+	public TransactionPostProcessor(boolean commitGuard, ThreadTransactions transactions) {
 		this.guard = commitGuard ? new CommitGuard() : null;
 		this.transactions = transactions;
 	}
@@ -72,7 +69,7 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 
 	private Object process(Object bean) {
 		if (bean instanceof LockTemplate template) {
-			template.setTransactionHooks(this.transactions.get());
+			template.setTransactionHooks(this.transactions);
 		}
 		if (bean instanceof ConfigurableTransactionManager transactionManager) {
 			addListener(transactionManager, new TransactionStart(transactionManager));

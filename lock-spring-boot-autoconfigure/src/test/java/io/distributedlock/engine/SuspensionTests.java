@@ -94,7 +94,7 @@ class SuspensionTests {
 		DataSourceTransactionManager transactionManager = new DataSourceTransactionManager(
 				new DriverManagerDataSource("jdbc:h2:mem:suspension"));
 		TransactionPostProcessor guard = new TransactionPostProcessor(true,
-				() -> new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
+				new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
 		guard.postProcessBeforeInitialization(this.template, "locks");
 		guard.postProcessBeforeInitialization(transactionManager, "transactionManager");
 		LockLease lease = this.template.acquire(this.spec);

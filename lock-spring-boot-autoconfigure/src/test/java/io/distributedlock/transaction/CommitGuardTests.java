@@ -51,7 +51,7 @@ class CommitGuardTests {
 	@BeforeEach
 	void setUp() {
 		TransactionPostProcessor guard = new TransactionPostProcessor(true,
-				() -> new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
+				new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
 		guard.postProcessBeforeInitialization(this.locks, "locks");
 		guard.postProcessBeforeInitialization(this.transactionManager, "transactionManager");
 		this.database.execute("create table entry (text varchar)");
@@ -66,7 +66,7 @@ class CommitGuardTests {
 	@Test
 	void seesBeansBeforeAllOtherPostProcessors() {
 		assertThat(new TransactionPostProcessor(true,
-				() -> new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false))
+				new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false))
 			.getOrder()).isEqualTo(Ordered.HIGHEST_PRECEDENCE);
 	}
 
