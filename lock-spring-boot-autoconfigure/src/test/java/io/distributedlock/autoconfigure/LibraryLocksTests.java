@@ -168,8 +168,9 @@ class LibraryLocksTests {
 				assertThatJobKeepsItsLockForItsNewShortestTime(jobs, context.getBean(LockOperations.class));
 				assertThatFlowIsLocked(context.getBean("orders.input", MessageChannel.class),
 						context.getBean("locks", PollableChannel.class));
-				assertThat(context.getBean(Application.class).names).containsExactlyInAnyOrder("shedlock", "report",
-						"spring-integration");
+				Awaitility.await()
+					.untilAsserted(() -> assertThat(context.getBean(Application.class).names)
+						.containsExactlyInAnyOrder("shedlock", "report", "spring-integration"));
 				assertThat(context.getBean(MeterRegistry.class)
 					.get("distributed.lock.active")
 					.tag("name", "shedlock")

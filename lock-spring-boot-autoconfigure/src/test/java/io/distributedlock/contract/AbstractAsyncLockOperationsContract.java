@@ -457,7 +457,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 		Awaitility.await().until(() -> begun.getCount() == 0);
 		assertThat(work).isNotDone();
 		assertThat(running.cancel(true)).isTrue();
-		assertThat(work).isCancelled();
+		Awaitility.await().pollDelay(Duration.ZERO).until(work::isCancelled);
 		Awaitility.await().untilAsserted(() -> assertThat(this.there.tryAcquire(this.spec)).isPresent());
 		assertThat(others).hasValue(0);
 	}

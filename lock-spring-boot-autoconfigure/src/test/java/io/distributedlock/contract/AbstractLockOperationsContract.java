@@ -301,7 +301,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	void threadKnowsWhetherItHasLostAnyOfItsLocks() throws Exception {
 		this.here.ensureNoneLost();
 		LockLease outer = this.here.acquire(LockSpec.of(this.key + "-outer"));
-		LockLease lease = this.here.acquire(this.spec.withTtl(Duration.ofMillis(150)).withRenew(false));
+		LockLease lease = this.here.acquire(this.spec.withTtl(Duration.ofMillis(400)).withRenew(false));
 		this.here.ensureNoneLost();
 		Awaitility.await().atMost(Duration.ofSeconds(2)).until(() -> !lease.isHeld());
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(this.here::ensureNoneLost)
@@ -443,7 +443,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	void shortestHoldMayExceedTheTimeToLive() {
 		Duration minHold = Duration.ofMillis(900);
 		long start = System.nanoTime();
-		LockSpec kept = this.spec.withTtl(Duration.ofMillis(200)).withRenew(false).withMinHold(minHold);
+		LockSpec kept = this.spec.withTtl(Duration.ofMillis(600)).withRenew(false).withMinHold(minHold);
 		assertThat(this.here.acquire(kept).release()).isEqualTo(ReleaseOutcome.KEPT);
 		this.there.acquire(this.spec.withWaitTime(Duration.ofSeconds(5))).close();
 		assertThat(Duration.ofNanos(System.nanoTime() - start)).isBetween(minHold.minusMillis(20),
@@ -454,9 +454,9 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	void shortestHoldOutlivesTheInstance() {
 		Duration minHold = Duration.ofMillis(1200);
 		long start = System.nanoTime();
-		LockSpec kept = this.spec.withTtl(Duration.ofMillis(200)).withMinHold(minHold);
+		LockSpec kept = this.spec.withTtl(Duration.ofMillis(600)).withMinHold(minHold);
 		this.here.acquire(kept).close();
-		this.here.acquire(LockSpec.of(this.key + "-held").withTtl(Duration.ofMillis(200)).withMinHold(minHold));
+		this.here.acquire(LockSpec.of(this.key + "-held").withTtl(Duration.ofMillis(600)).withMinHold(minHold));
 		this.here.stop();
 		assertThat(this.there.tryAcquire(LockSpec.of(this.key + "-held").withWaitTime(Duration.ZERO))).isEmpty();
 		this.there.acquire(this.spec.withWaitTime(Duration.ofSeconds(5))).close();
@@ -839,7 +839,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	void answersAfterTheGrantDoNotFreeAKeptLock() throws Exception {
 		LockSpec patient = this.spec.withWaitTime(Duration.ofSeconds(20));
-		LockSpec kept = patient.withMinHold(Duration.ofMillis(200));
+		LockSpec kept = patient.withMinHold(Duration.ofMillis(400));
 		whileAllWaitersAskAgainAndAgain(() -> {
 			for (int i = 0; i < 3; i++) {
 				LockLease held = this.there.acquire(patient);
@@ -851,7 +851,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 				assertThat(waiter.get(20, TimeUnit.SECONDS)).isEqualTo(ReleaseOutcome.KEPT);
 				this.there.acquire(patient).close();
 				assertThat(Duration.ofNanos(System.nanoTime() - start)).as("round %d", i)
-					.isGreaterThanOrEqualTo(Duration.ofMillis(195));
+					.isGreaterThanOrEqualTo(Duration.ofMillis(395));
 			}
 		});
 	}

@@ -128,6 +128,9 @@ public abstract class AbstractSharedLockOperationsContract extends AbstractTwoIn
 				for (int turn = 0; turn < 50; turn++) {
 					instance.execute(three, (lease) -> {
 						most.accumulateAndGet(inside.incrementAndGet(), Math::max);
+						if (most.get() < 2) {
+							Awaitility.await().pollInterval(Duration.ofMillis(1)).until(() -> most.get() >= 2);
+						}
 						Thread.yield();
 						return inside.decrementAndGet();
 					});

@@ -23,7 +23,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
  */
 public abstract class AbstractSharedLockStoreContract extends AbstractStartedStore {
 
-	private static final Duration SHORT = Duration.ofMillis(300);
+	private static final Duration SHORT = Duration.ofMillis(600);
 
 	/**
 	 * Return whether the store can limit the number of holders.
@@ -157,10 +157,8 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 		acquire("b~", SHORT);
 		acquire("c~", SHORT);
 		assertThat(renew("b~")).isTrue();
-		Awaitility.await()
-			.atMost(Duration.ofSeconds(2))
-			.pollInterval(Duration.ofMillis(10))
-			.until(() -> !release("a~"));
+		Awaitility.await().pollDelay(SHORT.plusMillis(50)).until(() -> true);
+		assertThat(release("a~")).as("held without a renewal").isFalse();
 		assertThat(renew("b~")).isTrue();
 		assertThat(ask("w")).isInstanceOf(Busy.class);
 		assertThat(release("b~")).isTrue();

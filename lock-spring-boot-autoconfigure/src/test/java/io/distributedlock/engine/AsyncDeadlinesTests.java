@@ -33,9 +33,11 @@ class AsyncDeadlinesTests {
 	@Test
 	void actionsRunInOrderAndNotBeforeTheirTime() {
 		long start = System.nanoTime();
-		add(start, 60, "third");
-		add(start, 20, "first");
-		add(start, 40, "second");
+		this.timer.schedule(() -> {
+			add(start, 60, "third");
+			add(start, 20, "first");
+			add(start, 40, "second");
+		}, 0);
 		awaitDone(3);
 		assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(Duration.ofMillis(60));
 		assertThat(this.done).containsExactly("first", "second", "third");
@@ -53,9 +55,12 @@ class AsyncDeadlinesTests {
 	@Test
 	void removedActionDoesNotRun() {
 		long start = System.nanoTime();
-		Deadline removed = add(start, 20, "removed");
-		add(start, 40, "kept");
-		this.deadlines.remove(removed);
+		// On the thread of the timer, so that no action runs in between
+		this.timer.schedule(() -> {
+			Deadline removed = add(start, 20, "removed");
+			add(start, 40, "kept");
+			this.deadlines.remove(removed);
+		}, 0);
 		awaitDone(1);
 		assertThat(this.done).containsExactly("kept");
 	}

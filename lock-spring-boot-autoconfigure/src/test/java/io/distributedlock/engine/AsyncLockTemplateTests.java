@@ -150,6 +150,8 @@ class AsyncLockTemplateTests {
 		CompletableFuture<ReleaseOutcome> release = lease.releaseAsync().toCompletableFuture();
 		assertThat(release).isNotDone();
 		CompletableFuture<String> thread = release.thenApply((outcome) -> Thread.currentThread().getName());
+		// First, as a thread that waits for the release may run its dependent stages
+		assertThat(thread).succeedsWithin(Duration.ofSeconds(5));
 		assertThat(release).succeedsWithin(Duration.ofSeconds(5)).isEqualTo(ReleaseOutcome.UNCONFIRMED);
 		assertThat(Duration.ofNanos(System.nanoTime() - start)).isBetween(RELEASE_TIMEOUT,
 				RELEASE_TIMEOUT.plusSeconds(3));

@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A store that fails and hangs on demand.
+ * <p>
+ * A call is recorded after it has met its fate. A test that has seen the record may
+ * therefore change the fate or look at the locks.
  */
 final class ControlledStore implements LockStore {
 
@@ -130,36 +133,56 @@ final class ControlledStore implements LockStore {
 
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
-		this.acquisitions.add(request);
-		return apply(this.acquire, () -> this.locks.acquire(request, enqueue && this.queues));
+		try {
+			return apply(this.acquire, () -> this.locks.acquire(request, enqueue && this.queues));
+		}
+		finally {
+			this.acquisitions.add(request);
+		}
 	}
 
 	@Override
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
-		this.acquisitions.addAll(requests);
-		this.rechecks.add(requests);
-		return apply(this.acquire, () -> this.locks.recheck(requests));
+		try {
+			return apply(this.acquire, () -> this.locks.recheck(requests));
+		}
+		finally {
+			this.acquisitions.addAll(requests);
+			this.rechecks.add(requests);
+		}
 	}
 
 	@Override
 	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
-		this.renewals.add(requests);
-		CompletionStage<List<RenewReply>> answer = apply(this.renew, () -> this.locks.renew(requests));
-		return answer.thenApply((replies) -> replies.stream()
-			.map((reply) -> this.unsureOfRenewal ? RenewReply.UNKNOWN : reply)
-			.toList());
+		try {
+			CompletionStage<List<RenewReply>> answer = apply(this.renew, () -> this.locks.renew(requests));
+			return answer.thenApply((replies) -> replies.stream()
+				.map((reply) -> this.unsureOfRenewal ? RenewReply.UNKNOWN : reply)
+				.toList());
+		}
+		finally {
+			this.renewals.add(requests);
+		}
 	}
 
 	@Override
 	public CompletionStage<Boolean> release(LeaseRequest request) {
-		this.releases.incrementAndGet();
-		return apply(this.release, () -> this.locks.release(request));
+		try {
+			return apply(this.release, () -> this.locks.release(request));
+		}
+		finally {
+			this.releases.incrementAndGet();
+		}
 	}
 
 	@Override
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
-		this.kept.add(request);
-		return apply(this.release, () -> this.locks.keep(request));
+		try {
+			return apply(this.release, () -> this.locks.keep(request));
+		}
+		finally {
+			this.kept.add(request);
+		}
 	}
 
 	@Override

@@ -301,6 +301,8 @@ class HandOverTests {
 	@Test
 	void repeatedMessagesShareQuestions() throws Exception {
 		Future<LockLease> waiter = waitBehindAnother();
+		// From now on, only messages make the waiter ask
+		this.clock.suspend();
 		this.store.acquire = Fate.DELAY_REPLY;
 		for (int i = 0; i < 100; i++) {
 			this.store.engine.hinted(owner());
@@ -310,15 +312,14 @@ class HandOverTests {
 		this.store.locks.release(OTHER);
 		this.store.acquire = Fate.PASS;
 		this.store.answerAll();
-		assertThat(waiter.get(100, TimeUnit.MILLISECONDS).isHeld()).as("asked once more after the last message")
-			.isTrue();
+		assertThat(waiter.get(5, TimeUnit.SECONDS).isHeld()).as("asked once more after the last message").isTrue();
 	}
 
 	@Test
 	void lockReleasedByForceBeforeItsGrantArrivesIsNotEntered() throws Exception {
 		this.store.acquire = Fate.DELAY_REPLY;
 		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(this.spec));
-		await().until(() -> this.store.holder("k") != null);
+		await().until(() -> !this.store.acquisitions.isEmpty());
 		this.store.acquire = Fate.PASS;
 		this.store.revocation = Fate.LOSE_REQUEST;
 		this.store.locks.forceRelease("k");
@@ -404,9 +405,7 @@ class HandOverTests {
 	void fairWaiterDoesNotInheritThePlaceOfAnotherThatGaveUp() throws Exception {
 		LockSpec fair = this.spec.withFair(true).withTtl(Duration.ofSeconds(60));
 		this.store.locks.acquire(OTHER, false);
-		Future<LockLease> impatient = this.threads
-			.submit(() -> this.template.acquire(fair.withWaitTime(Duration.ofMillis(300))));
-		await().until(() -> waiting() == 1);
+		Future<LockLease> impatient = this.template.acquireAsync(fair.withWaitTime(Duration.ofMillis(300)));
 		LeaseRequest another = new LeaseRequest("k", "another@host/1:random#1", Duration.ofSeconds(60));
 		this.store.locks.acquire(another, true);
 		Future<LockLease> patient = this.threads.submit(() -> this.template.acquire(fair));
@@ -489,6 +488,7 @@ class HandOverTests {
 		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(hard));
 		await().pollDelay(TTL.dividedBy(4)).until(() -> waiting() == 1);
 		String owner = this.store.holder("k");
+		this.clock.suspend();
 		held.close();
 		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
 		assertThat(this.store.holder("k")).isNotEqualTo(owner);

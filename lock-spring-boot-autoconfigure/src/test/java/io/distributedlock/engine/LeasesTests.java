@@ -189,7 +189,8 @@ class LeasesTests {
 
 	@Test
 	void extensionOvertakenByTheReleaseDoesNotProlongTheShortestHold() throws Exception {
-		LockLease lease = this.template.acquire(this.spec.withMinHold(SHORTEST_HOLD).withRenew(false));
+		LockLease lease = this.template
+			.acquire(this.spec.withTtl(Duration.ofSeconds(2)).withMinHold(SHORTEST_HOLD).withRenew(false));
 		this.store.renew = Fate.DELAY_REQUEST;
 		Future<Boolean> extension = this.threads.submit(() -> lease.extend(LONG));
 		await().until(() -> !this.store.renewals.isEmpty());
@@ -270,6 +271,7 @@ class LeasesTests {
 		LockLease lease = this.template.acquire(brief);
 		Future<LockLease> next = waitFor(brief);
 		await().until(() -> lease.remainingValidity().compareTo(Duration.ofMillis(700)) < 0);
+		this.clock.suspend();
 		lease.close();
 		assertThat(next.get(5, TimeUnit.SECONDS).remainingValidity()).isGreaterThan(Duration.ofMillis(850));
 	}

@@ -159,7 +159,7 @@ class LockListenerTests {
 		LeaseRequest other = new LeaseRequest("k", "other@host/1:random#1", Duration.ofMinutes(1));
 		this.store.locks.acquire(other, false);
 		Future<?> waiter = this.threads
-			.submit(() -> this.template.acquire(SPEC.withTtl(Duration.ofMillis(150))).close());
+			.submit(() -> this.template.acquire(SPEC.withTtl(Duration.ofMillis(600))).close());
 		await().until(() -> this.store.acquisitions.size() > 3);
 		assertThat(this.listener.lines()).containsExactly("k acquiring", "k contended");
 		this.store.locks.release(other);
@@ -325,9 +325,9 @@ class LockListenerTests {
 	@Test
 	void throwingListenerDoesNoHarmAndIsLoggedOnce(CapturedOutput output) throws Exception {
 		this.listener.fail();
-		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofMillis(300)));
+		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofMillis(750)));
 		Future<?> waiter = this.threads
-			.submit(() -> this.template.acquire(SPEC.withTtl(Duration.ofMillis(300))).close());
+			.submit(() -> this.template.acquire(SPEC.withTtl(Duration.ofMillis(750))).close());
 		await().until(() -> this.listener.lines().contains("k renewed"));
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
 		waiter.get(10, TimeUnit.SECONDS);

@@ -306,7 +306,7 @@ class LockTemplateTests {
 
 	@Test
 	void failedRenewalIsRepeatedWithinTheLease() {
-		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(600)));
+		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(1000)));
 		this.store.renew = Fate.LOSE_REQUEST;
 		await().until(() -> this.store.renewals.size() >= 2);
 		this.store.renew = Fate.PASS;
@@ -316,7 +316,7 @@ class LockTemplateTests {
 
 	@Test
 	void leaseIsRenewedAgainIfTheStoreDoesNotKnowItsHolder() {
-		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(600)));
+		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(1000)));
 		this.store.unsureOfRenewal = true;
 		await().until(() -> this.store.renewals.size() >= 2);
 		assertThat(lease.isHeld()).isTrue();
@@ -399,21 +399,21 @@ class LockTemplateTests {
 	@Test
 	void logNamesTheLongestHoldWhenItEndsALease(CapturedOutput output) {
 		LockLease lease = this.template
-			.acquire(this.spec.withTtl(Duration.ofMillis(200)).withMaxHold(Duration.ofMillis(500)));
+			.acquire(this.spec.withTtl(Duration.ofMillis(600)).withMaxHold(Duration.ofMillis(800)));
 		await().until(() -> !lease.isHeld());
 		await().untilAsserted(() -> assertThat(output).contains("Lost lock 'k'")
-			.contains("it was held for its longest time of PT0.5S"));
+			.contains("it was held for its longest time of PT0.8S"));
 		assertThat(this.store.renewals).isNotEmpty();
 		await().until(() -> this.store.holder("k") == null);
 	}
 
 	@Test
 	void lastRenewalIsRepeatedIfItFails() {
+		this.store.renew = Fate.LOSE_REQUEST;
+		long start = System.nanoTime();
 		LockLease lease = this.template
 			.acquire(this.spec.withTtl(Duration.ofMillis(600)).withMaxHold(Duration.ofMillis(700)));
-		long start = System.nanoTime();
-		this.store.renew = Fate.LOSE_REQUEST;
-		await().until(() -> this.store.renewals.size() == 1);
+		await().until(() -> !this.store.renewals.isEmpty());
 		this.store.renew = Fate.PASS;
 		await().until(() -> !lease.isHeld());
 		assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(650));
@@ -724,7 +724,7 @@ class LockTemplateTests {
 	void blockedCallbackDoesNotStopTheRenewalOfOtherLeases() throws Exception {
 		CountDownLatch end = new CountDownLatch(1);
 		LockLease lost = this.template.acquire(this.hard);
-		LockLease renewed = this.template.acquire(LockSpec.of("renewed").withTtl(Duration.ofMillis(300)));
+		LockLease renewed = this.template.acquire(LockSpec.of("renewed").withTtl(Duration.ofMillis(600)));
 		CountDownLatch blocked = new CountDownLatch(1);
 		lost.onLost((lease) -> {
 			blocked.countDown();

@@ -28,14 +28,14 @@ class LockTimerTests {
 		CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS, Runnable::run)
 			.execute(() -> this.work.complete(true));
 		this.timer.stop();
-		assertThat(this.ended).isTrue();
+		assertThat(this.ended.get()).isTrue();
 	}
 
 	@Test
 	void stopReturnsEvenIfTheRunningTaskHangs() throws InterruptedException {
 		startTask();
 		this.timer.stop();
-		assertThat(this.ended).isFalse();
+		assertThat(this.ended.get()).isFalse();
 		this.work.complete(true);
 	}
 

@@ -144,7 +144,7 @@ class ParallelSubscriptionsTests {
 			.expectErrorSatisfies(
 					(failure) -> assertThat(failure).isInstanceOfSatisfying(LockNotAcquiredException.class, (busy) -> {
 						assertThat(busy.getKey()).isEqualTo("::2");
-						assertThat(busy.getWaited()).isGreaterThanOrEqualTo(Duration.ofMillis(300));
+						assertThat(busy.getWaited()).isGreaterThanOrEqualTo(Duration.ofMillis(600));
 					}))
 			.verify(TIMEOUT);
 	}
@@ -486,7 +486,7 @@ class ParallelSubscriptionsTests {
 			});
 		}
 
-		@DistributedLock(key = "#ids", waitTime = "300ms")
+		@DistributedLock(key = "#ids", waitTime = "600ms")
 		Mono<Object> transferImpatiently(List<String> ids, Mono<?> work) {
 			return work.cast(Object.class);
 		}

@@ -55,6 +55,8 @@ class ReplicationIntegrationTests {
 
 	private static final RequiredReplicas ONE = new RequiredReplicas(1, Duration.ofMillis(200));
 
+	private static final RequiredReplicas PATIENT_ONE = new RequiredReplicas(1, Duration.ofSeconds(2));
+
 	private final ExecutorService threads = Executors.newCachedThreadPool();
 
 	private ReplicatedRedis redis;
@@ -97,6 +99,9 @@ class ReplicationIntegrationTests {
 	@Test
 	@Tag("representative")
 	void replicaHasEveryLockThatWasGranted() {
+		// A WAIT that times out is repeated, and would be counted
+		this.guarded.stop();
+		this.guarded = template(this.redis.master(), PATIENT_ONE);
 		this.redis.master().resetStats();
 		for (int i = 0; i < 50; i++) {
 			LockLease lease = this.guarded.acquire(LockSpec.of("k" + i));
@@ -109,7 +114,7 @@ class ReplicationIntegrationTests {
 	@Test
 	@Tag("representative")
 	void replicaHasEveryHolderOfASharedLock() {
-		LockSpec shared = SPEC.withMode(LockMode.SHARED);
+		LockSpec shared = PATIENT.withMode(LockMode.SHARED);
 		List<LockLease> leases = new ArrayList<>();
 		for (int i = 1; i < 5; i++) {
 			leases.add(this.guarded.acquireAsync(shared).join());
@@ -312,7 +317,7 @@ class ReplicationIntegrationTests {
 			.create(RedisURI.create(this.redis.master().host(), this.redis.master().port()));
 		try {
 			RedisServers master = new RedisServers(client.connect(ByteArrayCodec.INSTANCE));
-			ReplicationGuard guard = new ReplicationGuard(() -> master, ONE);
+			ReplicationGuard guard = new ReplicationGuard(() -> master, PATIENT_ONE);
 			guard.firstAttempt().toCompletableFuture().join();
 			this.redis.master().cli("SET", "lock:{k}", request.owner(), "PX", "2000");
 			assertThat(guard.confirm(command)).succeedsWithin(Duration.ofSeconds(10));

@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 import io.distributedlock.LockException;
@@ -39,6 +40,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.mockito.AdditionalAnswers;
 
 import org.springframework.core.io.ClassPathResource;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
@@ -77,8 +79,14 @@ class SharedLocksIntegrationTests {
 
 	private final StoreListener listener = mock();
 
+	private volatile Consumer<String> onHint = (owner) -> {
+	};
+
 	@BeforeEach
 	void start() {
+		// A mock cannot be stubbed while the store calls it
+		willAnswer(AdditionalAnswers.answerVoid((String owner) -> this.onHint.accept(owner))).given(this.listener)
+			.hinted(anyString());
 		this.locks = new LockTemplate(createStore(this.redis), LockSettings.defaults());
 		this.locks.start();
 		this.store = createStore(this.redis);
@@ -195,12 +203,12 @@ class SharedLocksIntegrationTests {
 		for (int i = 0; i < 10_000; i++) {
 			waiting.add(owner(i + "~"));
 		}
-		willAnswer((call) -> this.store.acquire(new LeaseRequest("catalogue", call.getArgument(0), LONG), true)
+		this.onHint = (owner) -> this.store.acquire(new LeaseRequest("catalogue", owner, LONG), true)
 			.thenAccept((reply) -> {
 				if (reply instanceof Granted) {
-					waiting.remove(call.<String>getArgument(0));
+					waiting.remove(owner);
 				}
-			})).given(this.listener).hinted(anyString());
+			});
 		enqueueMany("~", 10_000);
 		release("w");
 		Awaitility.await().atMost(Duration.ofSeconds(12)).untilAsserted(() -> assertThat(waiting.size()).isZero());

@@ -107,7 +107,8 @@ class FaultProxyIntegrationTests {
 		this.proxy.dropReplies();
 		this.client.send("SET", "key", "value");
 		assertNoReply();
-		assertThat(this.server.cli("GET", "key")).isEqualTo("value");
+		await().pollDelay(Duration.ZERO)
+			.untilAsserted(() -> assertThat(this.server.cli("GET", "key")).isEqualTo("value"));
 		this.proxy.pass();
 		assertReset(this.client::read);
 		assertProxyWorks();
@@ -202,7 +203,7 @@ class FaultProxyIntegrationTests {
 		this.client.send("ECHO", "after");
 		assertThat(this.client.read()).isEqualTo("before");
 		assertNoReply();
-		assertThat(this.server.dbSize()).isEqualTo(2);
+		await().pollDelay(Duration.ZERO).untilAsserted(() -> assertThat(this.server.dbSize()).isEqualTo(2));
 		assertThat(this.proxy.cli("ECHO", "other connection")).isEqualTo("other connection");
 		this.proxy.pass();
 		assertReset(this.client::read);
@@ -229,7 +230,7 @@ class FaultProxyIntegrationTests {
 		this.client.send("SET", "key", "value");
 		this.client.send("ECHO", "after");
 		assertNoReply();
-		assertThat(this.server.dbSize()).isOne();
+		await().pollDelay(Duration.ZERO).untilAsserted(() -> assertThat(this.server.dbSize()).isOne());
 		this.proxy.pass();
 		assertThat(this.client.read()).isEqualTo("OK");
 		assertThat(this.client.read()).isEqualTo("after");
@@ -295,7 +296,8 @@ class FaultProxyIntegrationTests {
 			this.proxy.dropReplyWhen(SET);
 			assertThatExceptionOfType(RedisCommandTimeoutException.class)
 				.isThrownBy(() -> commands.set("key", "value"));
-			assertThat(this.server.cli("GET", "key")).isEqualTo("value");
+			await().pollDelay(Duration.ZERO)
+				.untilAsserted(() -> assertThat(this.server.cli("GET", "key")).isEqualTo("value"));
 			this.proxy.pass();
 			await().atMost(LONG).ignoreExceptions().until(() -> commands.echo("again"), "again"::equals);
 			connection.setTimeout(LONG);

@@ -147,11 +147,12 @@ class CommitGuardTests {
 
 	@Test
 	void newTransactionCommittedBeforeTheLossStays() {
-		try (LockLease lease = this.locks.acquire(this.hard)) {
+		try (LockLease lease = this.locks.acquire(this.hard.withTtl(Duration.ofMinutes(1)))) {
 			assertRolledBack(() -> transaction().executeWithoutResult((status) -> {
 				write("outer");
 				transaction(TransactionDefinition.PROPAGATION_REQUIRES_NEW)
 					.executeWithoutResult((own) -> write("inner"));
+				this.locks.forceRelease("hard").toCompletableFuture().join();
 				awaitLost(lease);
 			}), "'hard'");
 		}

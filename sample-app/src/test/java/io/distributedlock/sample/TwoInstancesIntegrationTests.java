@@ -82,8 +82,8 @@ class TwoInstancesIntegrationTests {
 
 	@Test
 	void waitForAnotherProgramThatHoldsTheLock() {
-		instances.redis().set("lock:{order::43}", "another program", SetArgs.Builder.nx().px(1000));
 		long start = System.nanoTime();
+		instances.redis().set("lock:{order::43}", "another program", SetArgs.Builder.nx().px(1000));
 		HttpResponse<String> response = instances.first().post("/orders/43/pay");
 		assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
 		assertThat(Duration.ofNanos(System.nanoTime() - start)).isBetween(Duration.ofMillis(900), WAIT_TIME);
@@ -91,6 +91,7 @@ class TwoInstancesIntegrationTests {
 
 	@Test
 	void giveUpWhenAnotherProgramKeepsTheLock() {
+		long lockedAt = System.nanoTime();
 		instances.redis().set("lock:{order::42}", "another program", SetArgs.Builder.nx().px(5000));
 		long start = System.nanoTime();
 		HttpResponse<String> response = instances.first().post("/orders/42/pay");
@@ -102,7 +103,7 @@ class TwoInstancesIntegrationTests {
 			.atMost(Duration.ofSeconds(10))
 			.until(() -> instances.second().post("/orders/42/pay"), (again) -> again.statusCode() != 423);
 		assertThat(later.statusCode()).as(later.body()).isEqualTo(200);
-		assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(4900));
+		assertThat(Duration.ofNanos(System.nanoTime() - lockedAt)).isGreaterThan(Duration.ofMillis(4900));
 		// A grant comes with a block of tokens, of which the fence is the last
 		long token = fencingToken(later);
 		assertThat(Long.parseLong(instances.redis().get("lock:{order::42}:fence"))).isBetween(token,

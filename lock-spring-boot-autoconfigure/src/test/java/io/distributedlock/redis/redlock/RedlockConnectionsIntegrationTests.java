@@ -123,6 +123,7 @@ class RedlockConnectionsIntegrationTests {
 		});
 		this.application
 			.withPropertyValues("distributed-lock.redlock.username=locks", "distributed-lock.redlock.password=secret")
+			.withPropertyValues("distributed-lock.redlock.node-timeout=500ms")
 			.withPropertyValues(node(0, "redis", this.nodes.get(0).port()), node(1, "redis", this.nodes.get(1).port()),
 					node(2, "redis", this.nodes.get(2).port()))
 			.run(this::useLocks);

@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
+import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.testsupport.FencingOracle;
 import io.distributedlock.testsupport.Oracle;
@@ -44,7 +45,7 @@ class RedlockContentionIntegrationTests {
 	void start() {
 		this.nodes = RedlockServers.start(5);
 		for (int i = 0; i < INSTANCES; i++) {
-			LockTemplate template = RedlockServers.template(this.nodes.store());
+			LockTemplate template = new LockTemplate(this.nodes.store(), LockSettings.defaults());
 			template.start();
 			this.templates.add(template);
 			template.acquire(LockSpec.of("warm-up").withWaitTime(Duration.ofSeconds(10))).close();

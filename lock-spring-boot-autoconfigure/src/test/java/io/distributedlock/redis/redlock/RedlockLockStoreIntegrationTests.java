@@ -113,7 +113,10 @@ class RedlockLockStoreIntegrationTests {
 
 	@Test
 	void acquisitionAndReleaseNeedTwoCommandsOnEachNodeAndPublishNothing() {
-		this.template.acquire(SPEC).close();
+		LockLease first = this.template.acquire(SPEC);
+		awaitLockedOnEveryNode();
+		first.close();
+		await().until(() -> this.nodes.lockKeys().isEmpty());
 		this.nodes.all().forEach(RedisServerProcess::resetStats);
 		for (int i = 0; i < 100; i++) {
 			this.template.acquire(LockSpec.of("pair-" + i)).close();
@@ -301,7 +304,8 @@ class RedlockLockStoreIntegrationTests {
 			await().untilAsserted(() -> assertThat(this.store.nodes()).allSatisfy(
 					(node) -> assertThat(node.clockSkew()).isBetween(Duration.ofMillis(-500), Duration.ofMillis(500))));
 			String node = this.nodes.server(0).host() + ":" + this.nodes.server(0).port();
-			assertThat(output).containsOnlyOnce("The clock of Redlock node " + node).contains("ms ahead of that");
+			await().untilAsserted(() -> assertThat(output).containsOnlyOnce("The clock of Redlock node " + node)
+				.contains("ms ahead of that"));
 		}
 		finally {
 			lateTemplate.stop();
@@ -497,7 +501,9 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	private void awaitLockedOnEveryNode() {
-		await().until(() -> this.nodes.all().stream().allMatch((node) -> node.cli("EXISTS", "lock:{42}").equals(1L)));
+		await().until(() -> this.nodes.all()
+			.stream()
+			.allMatch((node) -> String.valueOf(node.cli("GET", "lock:{42}")).startsWith("test@")));
 	}
 
 	private RedlockLockStore store(WallClock clock) {

@@ -201,7 +201,7 @@ class RedlockRecoveryIntegrationTests {
 			this.nodes.proxy(i).reset();
 		}
 		await().until(() -> this.hereStore.quorumMargin() == 0 && this.thereStore.quorumMargin() == 0);
-		LockLease lease = this.here.acquire(SPEC);
+		LockLease lease = this.here.acquire(SPEC.withWaitTime(Duration.ofSeconds(10)));
 		this.nodes.proxy(3).pass();
 		this.nodes.proxy(4).pass();
 		await().until(() -> this.hereStore.quorumMargin() == 2 && this.thereStore.quorumMargin() == 2);

@@ -77,7 +77,9 @@ class RedlockVotesIntegrationTests {
 	@BeforeEach
 	void start() {
 		this.nodes.all().forEach(RedisServerProcess::flushAll);
-		this.store = this.nodes.proxiedStore(RedlockServers.settings());
+		// The time-out of the nodes is well above the delay of their replies
+		this.store = this.nodes.proxiedStore(new RedlockSettings("lock:", Duration.ofMillis(800), Duration.ofSeconds(2),
+				Duration.ofMinutes(2), true, Duration.ofSeconds(60), Duration.ofMillis(500)));
 		await(this.store.start("test@host/1:random", new NoWaiters()));
 	}
 
@@ -116,11 +118,16 @@ class RedlockVotesIntegrationTests {
 	void questionIsNotAnsweredWithAnEarlierGrant() {
 		assertThat(acquire(REQUEST)).isInstanceOf(Granted.class);
 		await(this.store.release(REQUEST));
-		delayAllReplies();
+		for (int i = 0; i < 3; i++) {
+			this.nodes.proxy(i).delayReplies(Duration.ofHours(1));
+		}
 		CompletionStage<AcquireReply> first = this.store.acquire(REQUEST, false);
-		Awaitility.await().pollDelay(DELAY.dividedBy(2)).until(() -> true);
+		await().until(() -> this.nodes.lockKeys().size() == 3);
 		CompletionStage<AcquireReply> second = this.store.acquire(REQUEST, false);
 		CompletionStage<AcquireReply> third = this.store.acquire(REQUEST, false);
+		for (int i = 0; i < 3; i++) {
+			this.nodes.proxy(i).pass();
+		}
 		assertThat(await(first)).isInstanceOf(Granted.class);
 		assertThat(await(second)).isInstanceOf(Busy.class);
 		assertThat(await(third)).isInstanceOf(Busy.class);
@@ -525,6 +532,7 @@ class RedlockVotesIntegrationTests {
 		LockTemplate there = template();
 		try {
 			LockLease lease = here.acquire(SPEC.withTtl(Duration.ofMillis(1500)));
+			await().until(() -> this.nodes.lockKeys().size() == 3);
 			String owner = (String) this.nodes.server(0).cli("GET", "lock:{k}");
 			CompletionStage<LockLease> waiter = CompletableFuture
 				.supplyAsync(() -> there.acquire(SPEC.withTtl(Duration.ofMillis(900))));
