@@ -102,8 +102,10 @@
 		<!-- Test processes at a time. Some tests wait while others compute -->
 		<test.forks>4</test.forks>
 		<unit-test.forks>1</unit-test.forks>
+		<!-- A long garbage collection ends the short leases of tests. So the young generation is small, and all else has room -->
+		<test.memory>-XX:+UseSerialGC -Xms640m -Xmn24m -XX:MaxTenuringThreshold=1 -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=512m</test.memory>
 		<!-- Tests are short: they would spend more time on optimizing code than they gain -->
-		<test.jvm>-XX:+EnableDynamicAgentLoading -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MetaspaceSize=256m</test.jvm>
+		<test.jvm>-XX:+EnableDynamicAgentLoading -XX:TieredStopAtLevel=1 ${test.memory}</test.jvm>
 	</properties>
 
 	<dependencyManagement>
