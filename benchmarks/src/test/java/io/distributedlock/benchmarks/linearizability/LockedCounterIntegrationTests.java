@@ -2,6 +2,7 @@ package io.distributedlock.benchmarks.linearizability;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
@@ -44,6 +45,14 @@ public class LockedCounterIntegrationTests {
 	}
 
 	/**
+	 * Let other threads run between the read and the write, even if they share a core.
+	 */
+	private static int next(int value) {
+		LockSupport.parkNanos(1000);
+		return value + 1;
+	}
+
+	/**
 	 * The counter with the lock.
 	 */
 	public static class LockedCounter {
@@ -60,7 +69,8 @@ public class LockedCounterIntegrationTests {
 		public int increment() {
 			try (LockLease lease = locks.acquire(PATIENT)) {
 				lease.ensureHeld();
-				return ++this.value;
+				this.value = next(this.value);
+				return this.value;
 			}
 		}
 
@@ -68,7 +78,8 @@ public class LockedCounterIntegrationTests {
 		public int incrementFairly() {
 			try (LockLease lease = locks.acquire(PATIENT.withFair(true))) {
 				lease.ensureHeld();
-				return ++this.value;
+				this.value = next(this.value);
+				return this.value;
 			}
 		}
 
@@ -92,7 +103,8 @@ public class LockedCounterIntegrationTests {
 
 		@Operation
 		public int increment() {
-			return ++this.value;
+			this.value = next(this.value);
+			return this.value;
 		}
 
 	}
