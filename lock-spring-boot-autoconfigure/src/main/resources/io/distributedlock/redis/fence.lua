@@ -35,7 +35,7 @@ local function take_tokens(fence, ttl)
   if first ~= known_first then
     -- Two integers are written faster than one floating-point number, and fit in 32 bits
     local token = first + tokens - 1
-    known_first, known_fence = first, string.format('%d%09d', token / 1e9, token % 1e9)
+    known_first, known_fence = first, string.format('%d%09d', math.floor(token / 1000000000), token % 1000000000)
   end
   local last = token_in(call('SET', fence, known_fence, 'PX', keep, 'GET'))
   if last and last >= first then
@@ -54,7 +54,7 @@ local function trim_fence(fence, left)
   local last = token_in(redis.pcall('GET', fence))
   if last then
     local ahead = math.min(math.max(math.ceil((last - now()) / 1000), 0), 86400000)
-    redis.pcall('PEXPIRE', fence, math.max(left, fence_ttl) + ahead)
+    redis.pcall('PEXPIRE', fence, math.max(tonumber(left), tonumber(fence_ttl)) + ahead)
   end
 end
 

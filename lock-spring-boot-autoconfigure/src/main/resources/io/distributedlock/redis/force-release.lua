@@ -14,6 +14,7 @@
 -- include look.lua
 -- include limit.lua
 
+local unpack = table.unpack or unpack
 local holder = call('GET', KEYS[1])
 if not holder then
   return {false, 0, 0, 0}
@@ -22,7 +23,7 @@ local holders = limit_of(holder)
   and readable(redis.pcall('ZRANGE', KEYS[4], '(' .. math.floor(now() / 1000), '+inf', 'BYSCORE')) or {}
 local before = {
   holder, call('PTTL', KEYS[1]), token_in(readable(redis.pcall('GET', KEYS[2]))) or 0, now(), 0, {},
-  {unpack(holders, 1, math.min(#holders, ARGV[1]))}
+  {unpack(holders, 1, math.min(#holders, tonumber(ARGV[1])))}
 }
 table.insert(holders, holder)
 for _, owner in ipairs(holders) do

@@ -9,7 +9,7 @@
 -- A conversion between number and text costs as much again, so there are as few as possible.
 
 -- Number of milliseconds for which a lock is kept while all waiters ask again.
-local roll_call = turn / 2
+local roll_call = math.floor(turn / 2)
 
 -- Tells the instance of an owner to ask, or sends it another message. Returns whether the instance listens, and false if publishing
 -- is not allowed.

@@ -23,6 +23,6 @@ if action == 'release' then
   redis.call('ZREM', holders, owner)
 else
   redis.call('ZADD', holders, action == 'renew' and 'GT' or 'XX', now + ttl, owner)
-  redis.call('PEXPIRE', holders, math.max(redis.call('PTTL', holders), ttl))
+  redis.call('PEXPIRE', holders, math.max(redis.call('PTTL', holders), tonumber(ttl)))
 end
 return 1

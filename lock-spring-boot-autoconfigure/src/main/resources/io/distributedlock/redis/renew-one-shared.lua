@@ -19,7 +19,7 @@ if holder ~= ARGV[1] then
   end
   redis.call('ZADD', KEYS[2], 'GT', now + ARGV[2], ARGV[1])
 end
-local left = math.max(redis.call('PTTL', KEYS[1]), ARGV[2])
+local left = math.max(redis.call('PTTL', KEYS[1]), tonumber(ARGV[2]))
 redis.call('PEXPIRE', KEYS[1], left)
 redis.call('PEXPIRE', KEYS[2], left)
 return 1

@@ -4,6 +4,8 @@
 -- The string of the lock has the holder whose lease ends last. The others are in the sorted set `holders`, by the end of their
 -- leases in milliseconds since 1970.
 
+local unpack = table.unpack or unpack
+
 local function millis()
   return math.floor(now() / 1000)
 end

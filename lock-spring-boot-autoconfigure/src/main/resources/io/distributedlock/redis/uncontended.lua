@@ -3,7 +3,7 @@
 -- which is unchanged. Errors are left to that second attempt, too.
 -- It comes before the other parts, as defining their functions costs as much as several commands.
 
-local KEYS, ARGV, try = KEYS, ARGV, redis.pcall
+local KEYS, ARGV, try, unpack = KEYS, ARGV, redis.pcall, table.unpack or unpack
 local count = #ARGV / 3
 local keys_each = #KEYS / count
 local replies = {}

@@ -43,7 +43,7 @@ public final class InstalledRedis {
 		return installed.orElseThrow().toString();
 	}
 
-	private static Stream<Path> onThePath(String name) {
+	static Stream<Path> onThePath(String name) {
 		return Arrays.stream(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
 			.map((directory) -> Path.of(directory, name))
 			.filter(Files::isExecutable);

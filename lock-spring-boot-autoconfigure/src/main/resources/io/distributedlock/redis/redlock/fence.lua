@@ -27,8 +27,8 @@ end
 -- Sets a fence. It lasts at least as long as the waiters that its plus sign announces. A fence that is ahead of the time lasts
 -- longer by that difference: otherwise lower tokens would follow when it has expired.
 local function set_fence(lock, text, ttl)
-  local ahead = math.max(tonumber(string.match(text, '%d+')) - now(), 0) / 1000
-  local keep = math.max(ttl, redis.call('PTTL', lock .. ':waiters')) + ahead
-  redis.call('SET', lock .. ':fence', text, 'PX', math.ceil(keep))
+  local ahead = math.ceil(math.max(tonumber(string.match(text, '%d+')) - now(), 0) / 1000)
+  local keep = math.max(tonumber(ttl), redis.call('PTTL', lock .. ':waiters')) + ahead
+  redis.call('SET', lock .. ':fence', text, 'PX', keep)
 end
 

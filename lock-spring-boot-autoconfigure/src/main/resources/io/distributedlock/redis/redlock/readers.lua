@@ -10,6 +10,8 @@ local readers = 'readers@quorum/0:shared#'
 -- Keeps a script short. Each reader that enters invites more
 local max_invitations = 128
 
+local unpack = table.unpack or unpack
+
 local function is_reader(owner)
   return owner and string.sub(owner, -1) == '~'
 end
@@ -33,7 +35,7 @@ end
 -- Makes an owner one of the readers. If it is one already, its lease is never shortened. Some readers whose leases have run out are
 -- removed: otherwise they would pile up while others read.
 local function read(lock, owner, ttl)
-  local longest = math.max(redis.call('PTTL', lock), ttl)
+  local longest = math.max(redis.call('PTTL', lock), tonumber(ttl))
   redis.call('SET', lock, readers, 'PX', longest)
   redis.call('ZADD', lock .. ':readers', 'GT', millis() + ttl, owner)
   redis.call('PEXPIRE', lock .. ':readers', longest)

@@ -27,7 +27,7 @@ for i, lock in ipairs(KEYS) do
     local latest = token ~= '' and fence_of(lock)
     if latest and tonumber(latest) < tonumber(token) then
       -- With the plus sign if there is one: owners may wait
-      set_fence(lock, string.match(latest, '^%+?') .. token, math.max(ttl, ARGV[1]))
+      set_fence(lock, string.match(latest, '^%+?') .. token, math.max(tonumber(ttl), tonumber(ARGV[1])))
     else
       renew_key(lock .. ':fence', ttl)
     end

@@ -93,4 +93,4 @@ function scripts.restore(owner, ttl, last, fence_ttl)
   return (not holder or holder == readers) and vote(owner, ttl, last, fence_ttl) or 0
 end
 
-return scripts[ARGV[1]](unpack(ARGV, 2))
+return scripts[ARGV[1]]((table.unpack or unpack)(ARGV, 2))

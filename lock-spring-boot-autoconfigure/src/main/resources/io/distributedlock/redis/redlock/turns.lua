@@ -34,7 +34,7 @@ local function mark(lock, ttl)
   if string.sub(latest, 1, 1) ~= '+' then
     latest = '+' .. latest
   end
-  set_fence(lock, latest, math.max(ttl, redis.call('PTTL', lock .. ':fence')))
+  set_fence(lock, latest, math.max(tonumber(ttl), redis.call('PTTL', lock .. ':fence')))
 end
 
 -- Removes the first waiter from the queue and returns it, or nil if there is none.

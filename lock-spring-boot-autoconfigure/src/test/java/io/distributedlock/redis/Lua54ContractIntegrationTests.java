@@ -1,0 +1,104 @@
+package io.distributedlock.redis;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractSharedLockStoreContract;
+import io.distributedlock.redis.redlock.NodeSettings;
+import io.distributedlock.redis.redlock.RedlockLockStore;
+import io.distributedlock.redis.redlock.RedlockSettings;
+import io.distributedlock.store.LockStore;
+import io.distributedlock.testsupport.Lua54Proxy;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.TestInstance;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * The contracts hold if the scripts run in Lua 5.4. Skipped if that is not installed.
+ */
+@Tag("full")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class Lua54ContractIntegrationTests {
+
+	@AutoClose
+	private final TestStores stores = new TestStores();
+
+	private final List<Lua54Proxy> servers = new ArrayList<>();
+
+	@BeforeAll
+	void startServers() {
+		for (int i = 0; i < 3; i++) {
+			this.servers.add(new Lua54Proxy());
+		}
+	}
+
+	@AfterEach
+	void noScriptHasIgnoredAnErrorOfLua() throws IOException {
+		for (Lua54Proxy server : this.servers) {
+			server.cli("FLUSHALL");
+			assertThat(server.faults()).isEmpty();
+		}
+	}
+
+	@AfterAll
+	void stopServers() throws IOException {
+		for (Lua54Proxy server : this.servers) {
+			server.close();
+		}
+	}
+
+	private LockStore store() {
+		return this.stores.store(TestStores.standalone(this.servers.get(0)));
+	}
+
+	private LockStore quorum() {
+		return new RedlockLockStore(this.servers.stream().map((node) -> NodeSettings.of(node.uri())).toList(),
+				new RedlockSettings("lock:", Duration.ofSeconds(1), Duration.ofSeconds(2), Duration.ofMinutes(2), true,
+						Duration.ofSeconds(60), Duration.ofMillis(500)));
+	}
+
+	@Nested
+	class Store extends AbstractLockStoreContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	class SharedStore extends AbstractSharedLockStoreContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	class RedlockStore extends AbstractLockStoreContract {
+
+		@Override
+		protected LockStore createStore() {
+			return quorum();
+		}
+
+		@Override
+		protected boolean knowsHoldTimes() {
+			return false;
+		}
+
+	}
+
+}
