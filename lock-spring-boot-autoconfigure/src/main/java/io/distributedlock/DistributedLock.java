@@ -124,6 +124,16 @@ public @interface DistributedLock {
 	String waitTime() default "";
 
 	/**
+	 * How many callers of this instance may wait for one key: a number from 0, or
+	 * {@code ${property}}. A further caller finds the lock busy at once, and
+	 * {@link #onContention()} applies. Holders do not count.
+	 * @return the number; if empty, {@code distributed-lock.max-waiters}, which has no
+	 * limit by default
+	 * @since 0.1.0
+	 */
+	String maxWaiters() default "";
+
+	/**
 	 * Whether the lock is renewed for as long as the method runs: {@code true},
 	 * {@code false} or {@code ${property}}.
 	 * @return whether to renew; if empty, {@code distributed-lock.renew}, which is true

@@ -7,7 +7,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Another caller held the lock until the wait time was over. A later attempt may succeed.
+ * Another caller held the lock until the wait time was over, or too many callers were
+ * waiting already. A later attempt may succeed.
  *
  * @since 0.1.0
  */
@@ -24,6 +25,8 @@ public class LockNotAcquiredException extends LockException {
 	private final @Nullable String holderMethod;
 
 	private final List<String> heldKeys;
+
+	private final @Nullable String refusal;
 
 	/**
 	 * Create the exception.
@@ -54,7 +57,13 @@ public class LockNotAcquiredException extends LockException {
 
 	LockNotAcquiredException(String message, String key, Duration waited, @Nullable LockHolder holder,
 			@Nullable String holderMethod, List<String> heldKeys) {
+		this(message, key, waited, holder, holderMethod, heldKeys, null);
+	}
+
+	private LockNotAcquiredException(String message, String key, Duration waited, @Nullable LockHolder holder,
+			@Nullable String holderMethod, List<String> heldKeys, @Nullable String refusal) {
 		super(message, null);
+		this.refusal = refusal;
 		this.key = key;
 		this.waited = waited;
 		this.holder = holder;
@@ -75,6 +84,32 @@ public class LockNotAcquiredException extends LockException {
 	public static LockNotAcquiredException behindOthers(String key, Duration waited, List<String> heldKeys) {
 		return new LockNotAcquiredException(message(key, waited, "other callers came first", heldKeys), key, waited,
 				null, null, heldKeys);
+	}
+
+	/**
+	 * Create the exception for a caller that was not allowed to wait. It has no stack
+	 * trace: refusals come by the thousand, and a web server logs each one that the
+	 * application does not handle.
+	 * @param key the key of the lock
+	 * @param waited how long the caller waited
+	 * @param reason why it may not wait, as a clause
+	 * @param holder the holder of the lock, or null if it is unknown
+	 * @param holderMethod the method of the holder, or null if it is unknown
+	 * @param heldKeys the keys of the caller's own locks
+	 * @return the exception
+	 * @hidden
+	 */
+	@InternalApi
+	public static LockNotAcquiredException refused(String key, Duration waited, String reason,
+			@Nullable LockHolder holder, @Nullable String holderMethod, List<String> heldKeys) {
+		String heldBy = (holder != null)
+				? "It is held by %s%s. ".formatted(holder, (holderMethod != null) ? " in " + holderMethod : "") : "";
+		LockNotAcquiredException refused = new LockNotAcquiredException(
+				"Lock '%s' was refused: it is busy, and %s. %s%sTry again later.".formatted(key, reason, heldBy,
+						describe(heldKeys)),
+				key, waited, holder, holderMethod, heldKeys, reason);
+		refused.setStackTrace(new StackTraceElement[0]);
+		return refused;
 	}
 
 	private static String message(String key, Duration waited, String cause, List<String> heldKeys) {
@@ -141,7 +176,9 @@ public class LockNotAcquiredException extends LockException {
 	 */
 	@InternalApi
 	public LockNotAcquiredException restate(String key, Duration waited) {
-		return new LockNotAcquiredException(key, waited, this.holder, this.holderMethod, this.heldKeys);
+		return (this.refusal != null)
+				? refused(key, waited, this.refusal, this.holder, this.holderMethod, this.heldKeys)
+				: new LockNotAcquiredException(key, waited, this.holder, this.holderMethod, this.heldKeys);
 	}
 
 }

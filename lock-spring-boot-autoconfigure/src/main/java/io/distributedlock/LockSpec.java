@@ -349,6 +349,20 @@ public final class LockSpec {
 	}
 
 	/**
+	 * Set how many callers of this instance may wait for the key. A further caller finds
+	 * the lock busy at once. Holders do not count.
+	 * @param maxWaiters the number, at least 0, or null for the default
+	 * @return a specification with that limit
+	 * @throws IllegalArgumentException if the number is negative
+	 * @since 0.1.0
+	 */
+	public LockSpec withMaxWaiters(@Nullable Integer maxWaiters) {
+		Assert.isTrue(maxWaiters == null || maxWaiters >= 0,
+				() -> "'maxWaiters' must not be negative but is " + maxWaiters);
+		return with((options) -> options.maxWaiters = maxWaiters);
+	}
+
+	/**
 	 * Shorten the wait time by the time that a call has spent on earlier locks.
 	 * @param waited the time spent
 	 * @return a specification with the rest of the wait time, at least zero, or this one
@@ -564,6 +578,15 @@ public final class LockSpec {
 	}
 
 	/**
+	 * Return how many callers of this instance may wait for the key.
+	 * @return the number, or null for the default
+	 * @since 0.1.0
+	 */
+	public @Nullable Integer maxWaiters() {
+		return this.options.maxWaiters;
+	}
+
+	/**
 	 * Return whether the lease is renewed.
 	 * @return whether to renew, or null for the default
 	 */
@@ -654,6 +677,8 @@ public final class LockSpec {
 
 		private @Nullable Duration waitTime;
 
+		private @Nullable Integer maxWaiters;
+
 		private @Nullable Boolean renew;
 
 		private @Nullable Duration maxHold;
@@ -707,7 +732,7 @@ public final class LockSpec {
 		 */
 		private List<@Nullable Object> values() {
 			return Arrays.asList(this.name, this.ttl, this.waitTime, this.renew, this.maxHold, this.minHold, this.fair,
-					this.reentrant, this.onLost, this.permits, this.prefix, this.takesWholeKeys);
+					this.reentrant, this.onLost, this.permits, this.maxWaiters, this.prefix, this.takesWholeKeys);
 		}
 
 		@Override
@@ -724,7 +749,8 @@ public final class LockSpec {
 		public String toString() {
 			return "name=%s, ttl=%s, waitTime=%s, renew=%s, maxHold=%s, minHold=%s, fair=%s, reentrant=%s, onLost=%s, "
 				.formatted(values().toArray())
-					+ ((this.permits == Integer.MAX_VALUE) ? "shared" : "permits=" + this.permits);
+					+ ((this.permits == Integer.MAX_VALUE) ? "shared" : "permits=" + this.permits)
+					+ ((this.maxWaiters != null) ? ", maxWaiters=" + this.maxWaiters : "");
 		}
 
 	}

@@ -78,6 +78,7 @@ public final class DistributedLockAutoConfiguration {
 		LockSettings distributedLockSettings(DistributedLockProperties properties, Environment environment) {
 			PropertyCheck.duration("ttl", properties.getTtl(), LockSpec.MIN_TTL);
 			PropertyCheck.duration("wait-time", properties.getWaitTime(), Duration.ZERO);
+			PropertyCheck.optionalCount("max-waiters", properties.getMaxWaiters());
 			PropertyCheck.optionalDuration("max-hold", properties.getMaxHold(), LockSpec.MIN_TTL);
 			PropertyCheck.optionalDuration("warn-held-longer-than", properties.getWarnHeldLongerThan(),
 					Duration.ofMillis(1));
@@ -90,7 +91,7 @@ public final class DistributedLockAutoConfiguration {
 					properties.getTtl(), properties.getWaitTime(), properties.isRenew(), properties.getMaxHold(),
 					properties.getRelease(), properties.getResponseTimeout(), properties.getReleaseTimeout(),
 					properties.getLocalHandovers(), properties.getWarnHeldLongerThan(),
-					properties.isDeadlockDetection());
+					properties.isDeadlockDetection(), properties.getMaxWaiters());
 		}
 
 		@Bean

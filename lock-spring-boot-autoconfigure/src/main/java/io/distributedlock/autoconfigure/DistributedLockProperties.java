@@ -49,6 +49,12 @@ public class DistributedLockProperties {
 	private Duration waitTime = Duration.ofSeconds(5);
 
 	/**
+	 * How many callers of an instance may wait for one key. Further callers find the lock
+	 * busy at once. Unlimited if not set.
+	 */
+	private @Nullable Integer maxWaiters;
+
+	/**
 	 * Whether a lock is renewed until it is released.
 	 */
 	private boolean renew = true;
@@ -171,6 +177,14 @@ public class DistributedLockProperties {
 
 	public void setWaitTime(Duration waitTime) {
 		this.waitTime = waitTime;
+	}
+
+	public @Nullable Integer getMaxWaiters() {
+		return this.maxWaiters;
+	}
+
+	public void setMaxWaiters(@Nullable Integer maxWaiters) {
+		this.maxWaiters = maxWaiters;
 	}
 
 	public boolean isRenew() {
@@ -493,9 +507,24 @@ public class DistributedLockProperties {
 
 		/**
 		 * HTTP status of a problem detail for requests whose lock is busy, such as 409 or
-		 * 423. If not set, the application handles the exception.
+		 * 423. Requests that find the store unavailable then get 503. If not set, the
+		 * application handles both exceptions.
 		 */
 		private @Nullable Integer busyStatus;
+
+		/**
+		 * Whether to refuse surplus callers once waiters have crowded the threads of the
+		 * web server for one wait time.
+		 */
+		private boolean threadGuard = true;
+
+		public boolean isThreadGuard() {
+			return this.threadGuard;
+		}
+
+		public void setThreadGuard(boolean threadGuard) {
+			this.threadGuard = threadGuard;
+		}
 
 		public @Nullable Integer getBusyStatus() {
 			return this.busyStatus;

@@ -101,6 +101,7 @@ class LockInterceptorConfiguration {
 		String prefix = "locks.%s.".formatted(name);
 		PropertyCheck.optionalDuration(prefix + "ttl", lock.ttl(), LockSpec.MIN_TTL);
 		PropertyCheck.optionalDuration(prefix + "wait-time", lock.waitTime(), Duration.ZERO);
+		PropertyCheck.optionalCount(prefix + "max-waiters", lock.maxWaiters());
 		PropertyCheck.optionalDuration(prefix + "max-hold", lock.maxHold(), LockSpec.MIN_TTL);
 		if (!Duration.ZERO.equals(lock.minHold())) {
 			PropertyCheck.optionalDuration(prefix + "min-hold", lock.minHold(), LockSpec.MIN_TTL);

@@ -42,6 +42,12 @@ final class PropertyCheck {
 		isTrue(value >= min && value <= max, name, value, "It must be from %d to %d.".formatted(min, max));
 	}
 
+	static void optionalCount(String name, @Nullable Integer value) {
+		if (value != null) {
+			isTrue(value >= 0, name, value, "It must not be negative. For no limit, remove the property.");
+		}
+	}
+
 	static void keyPrefix(String value) {
 		isTrue(RedisKeys.isValidPrefix(value), "key-prefix", value,
 				"It must not be empty and must not contain braces, white space or control characters.");

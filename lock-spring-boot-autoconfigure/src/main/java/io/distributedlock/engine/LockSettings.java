@@ -28,11 +28,14 @@ import org.springframework.util.Assert;
  * @param warnHeldLongerThan how long a lock may be held without a warning, or null for no
  * limit
  * @param deadlockDetection whether to find deadlocks and end them
+ * @param maxWaiters how many callers may wait for a key whose lock sets no limit of its
+ * own, or null for any number
  * @since 0.1.0
  */
 public record LockSettings(String application, Duration ttl, Duration waitTime, boolean renew,
 		@Nullable Duration maxHold, ReleaseMode releaseMode, Duration responseTimeout, Duration releaseTimeout,
-		int localHandovers, @Nullable Duration warnHeldLongerThan, boolean deadlockDetection) {
+		int localHandovers, @Nullable Duration warnHeldLongerThan, boolean deadlockDetection,
+		@Nullable Integer maxWaiters) {
 
 	/**
 	 * The highest number of local hand-overs: each needs one of the fencing tokens that
@@ -55,6 +58,28 @@ public record LockSettings(String application, Duration ttl, Duration waitTime, 
 				() -> "'localHandovers' must be from 0 to %d".formatted(MAX_LOCAL_HANDOVERS));
 		Assert.isTrue(warnHeldLongerThan == null || isPositive(warnHeldLongerThan),
 				"'warnHeldLongerThan' must be positive");
+		Assert.isTrue(maxWaiters == null || maxWaiters >= 0, "'maxWaiters' must not be negative");
+	}
+
+	/**
+	 * Create settings without a limit of waiters.
+	 * @param application the name of the application
+	 * @param ttl the default time to live
+	 * @param waitTime the default wait time
+	 * @param renew whether to renew leases by default
+	 * @param maxHold the default longest hold, or null for no limit
+	 * @param releaseMode whether a release waits for the store
+	 * @param responseTimeout how long the store has for a reply
+	 * @param releaseTimeout how long a release waits for the store
+	 * @param localHandovers how many times in a row threads may pass a lease on
+	 * @param warnHeldLongerThan how long a lock may be held without a warning, or null
+	 * @param deadlockDetection whether to find deadlocks and end them
+	 */
+	public LockSettings(String application, Duration ttl, Duration waitTime, boolean renew, @Nullable Duration maxHold,
+			ReleaseMode releaseMode, Duration responseTimeout, Duration releaseTimeout, int localHandovers,
+			@Nullable Duration warnHeldLongerThan, boolean deadlockDetection) {
+		this(application, ttl, waitTime, renew, maxHold, releaseMode, responseTimeout, releaseTimeout, localHandovers,
+				warnHeldLongerThan, deadlockDetection, null);
 	}
 
 	/**

@@ -68,6 +68,8 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 
 	private volatile @Nullable SeenHolder holder;
 
+	private volatile @Nullable String refusal;
+
 	private @Nullable Contender contender;
 
 	private @Nullable Contender lastAsked;
@@ -218,6 +220,17 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 		this.holder = holder;
 	}
 
+	/**
+	 * Return why the wait was ended early by {@link Refusals}, or null if it was not.
+	 */
+	@Nullable String refusal() {
+		return this.refusal;
+	}
+
+	void refusedBecause(@Nullable String reason) {
+		this.refusal = reason;
+	}
+
 	@Override
 	public boolean isContended() {
 		return this.contended != 0;
@@ -229,6 +242,11 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	LockNotAcquiredException notAcquired(long now, @Nullable String holderMethod, List<String> heldKeys) {
 		SeenHolder seen = this.holder;
 		Duration waited = Duration.ofNanos(now - this.startedAt);
+		String reason = this.refusal;
+		if (reason != null) {
+			return LockNotAcquiredException.refused(key(), waited, reason, (seen != null) ? seen.describe(now) : null,
+					holderMethod, heldKeys);
+		}
 		return (seen != null) ? new LockNotAcquiredException(key(), waited, seen.describe(now), holderMethod, heldKeys)
 				: LockNotAcquiredException.behindOthers(key(), waited, heldKeys);
 	}

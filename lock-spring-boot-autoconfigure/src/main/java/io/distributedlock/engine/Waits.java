@@ -52,6 +52,8 @@ final class Waits implements Contenders.Listener {
 
 	private final OverdueWaits overdue;
 
+	private final Refusals surplus;
+
 	private final Leases leases;
 
 	private final LeaseWatch watch;
@@ -87,6 +89,7 @@ final class Waits implements Contenders.Listener {
 		this.clock = clock;
 		this.queues = queues;
 		this.overdue = new OverdueWaits(settings, clock, queues, contenders, health);
+		this.surplus = new Refusals(settings, clock, queues, health);
 		this.leases = leases;
 		this.watch = watch;
 		this.nested = nested;
@@ -135,6 +138,7 @@ final class Waits implements Contenders.Listener {
 			turn = waiter.again();
 			lease = awaitOnce(turn);
 			waiter.heldBy(turn.seenHolder());
+			waiter.refusedBecause(turn.refusal());
 		}
 		return lease;
 	}
@@ -278,6 +282,7 @@ final class Waits implements Contenders.Listener {
 		if (!this.queues.add(waiter)) {
 			this.listeners.contended(waiter);
 		}
+		this.surplus.enforceLimit(waiter);
 		this.notes.watch(waiter);
 		if (this.queues.isClosed()) {
 			cancel(waiter, new LockClosedException(waiter.key()));
@@ -331,6 +336,7 @@ final class Waits implements Contenders.Listener {
 		Waiter asking = contender.waiter();
 		if (asking != null && contender.isFoundBusy()) {
 			this.listeners.contended(asking);
+			this.surplus.enforceLimit(asking);
 		}
 		this.overdue.questionEnded(contender);
 	}

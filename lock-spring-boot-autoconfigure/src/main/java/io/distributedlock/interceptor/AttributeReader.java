@@ -161,6 +161,25 @@ final class AttributeReader {
 	}
 
 	/**
+	 * Read a limit of waiters.
+	 * @param text the text of the attribute
+	 * @return the limit, or null if there is none
+	 */
+	@Nullable Integer maxWaiters(String text) {
+		String value = resolve("maxWaiters", text);
+		if (value.isEmpty()) {
+			return null;
+		}
+		if (!value.matches("\\d{1,10}") || Long.parseLong(value) > Integer.MAX_VALUE) {
+			throw invalid(
+					"Its maxWaiters must be a number from 0 to %d, but is %s.".formatted(Integer.MAX_VALUE,
+							quote(text, value)),
+					"Write a number in that range, or leave it empty for the default.", null);
+		}
+		return Integer.valueOf(value);
+	}
+
+	/**
 	 * Resolve the placeholders of an attribute.
 	 * @param attribute the name of the attribute
 	 * @param text the text of the attribute

@@ -215,6 +215,7 @@ final class LockAnnotationParser {
 		checkMaxTtl("minHold", minHold, null, reader);
 		return withHolders(named, annotation, reader).withTtl(ttl)
 			.withWaitTime(waitTime)
+			.withMaxWaiters(LockOverride.chooseIfAny(override.maxWaiters(), reader.maxWaiters(annotation.maxWaiters())))
 			.withRenew(LockOverride.chooseIfAny(override.renew(), reader.choice("renew", annotation.renew())))
 			.withMaxHold(maxHold)
 			.withMinHold(minHold)

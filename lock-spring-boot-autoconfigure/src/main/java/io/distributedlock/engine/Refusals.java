@@ -1,0 +1,152 @@
+package io.distributedlock.engine;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreException;
+import io.distributedlock.LockStoreUnavailableException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Ends waits early because too many callers wait, and enforces {@code maxWaiters}.
+ * <p>
+ * A caller joins its queue before it can be refused. Whether it has to wait at all may
+ * depend on the reply of the store: any number of readers can enter a free lock together.
+ */
+final class Refusals {
+
+	/**
+	 * How long a request may be unanswered during an outage before its lock counts as
+	 * affected. An outage can be limited to one of several servers.
+	 */
+	private static final long PATIENCE = Duration.ofMillis(100).toNanos();
+
+	private final @Nullable Integer defaultLimit;
+
+	private final LockClock clock;
+
+	private final LocalQueues queues;
+
+	private final StoreHealth health;
+
+	Refusals(LockSettings settings, LockClock clock, LocalQueues queues, StoreHealth health) {
+		this.defaultLimit = settings.maxWaiters();
+		this.clock = clock;
+		this.queues = queues;
+		this.health = health;
+	}
+
+	/**
+	 * Refuse the callers of a key that have {@code maxWaiters} waiters ahead of them.
+	 * @param latest the caller that has just arrived, or has found the lock busy
+	 */
+	void enforceLimit(Waiter latest) {
+		if (latest.queueKey().waits() && limitOf(latest) != null) {
+			List<Waiter> waiters = waitersOf(latest.key());
+			int ahead = 0;
+			for (Waiter waiter : waiters) {
+				Integer limit = limitOf(waiter);
+				if (limit == null || ahead < limit) {
+					ahead++;
+				}
+				else {
+					refuse(waiter,
+							"its limit of waiters in this instance is reached ('maxWaiters' is %d)".formatted(limit),
+							false);
+				}
+			}
+		}
+	}
+
+	private @Nullable Integer limitOf(Waiter waiter) {
+		LockSpec spec = waiter.spec();
+		// Lock.lock() cannot report a busy lock, so it would only try again
+		boolean endless = waiter.thread() != null && LockSpec.MAX_DURATION.equals(spec.waitTime());
+		return (spec.maxWaiters() != null || endless) ? spec.maxWaiters() : this.defaultLimit;
+	}
+
+	/**
+	 * Return the callers that are known to wait for a key, in the order of their arrival.
+	 */
+	private List<Waiter> waitersOf(String key) {
+		List<List<Waiter>> byQueue = new ArrayList<>();
+		this.queues.forEachQueue(key, (queue) -> {
+			List<Waiter> waiters = queue.waiters();
+			waiters.removeIf((waiter) -> waiter.isClaimed() || !waiter.queueKey().waits() || mayEnter(waiter));
+			byQueue.add(waiters);
+		});
+		return (byQueue.size() == 1) ? byQueue.get(0)
+				: byQueue.stream().flatMap(List::stream).sorted(Comparator.comparingLong(Waiter::startedAt)).toList();
+	}
+
+	/**
+	 * Return whether the store has yet to say that the lock is busy for a caller. Only
+	 * while the caller's queue is locked.
+	 */
+	private static boolean mayEnter(Waiter waiter) {
+		Contender own = waiter.contender();
+		return own != null && !own.isFoundBusy();
+	}
+
+	/**
+	 * End a wait now: as unavailable if an outage affects the lock, and otherwise as
+	 * busy. A caller whose lock may be free keeps waiting for the reply of the store.
+	 * @param reason the cause for the message, as a clause
+	 * @param urgent whether, during an outage, the caller may not even wait for a reply
+	 * @return whether this call has ended the wait
+	 */
+	boolean refuse(Waiter waiter, String reason, boolean urgent) {
+		long now = this.clock.nanoTime();
+		LockStoreException outage = this.health.failure();
+		SeenHolder holder = this.queues.holder(waiter, now);
+		Verdict verdict = this.queues.takeOut(waiter.queueKey(), (queue) -> {
+			boolean mayEnter = mayEnter(waiter);
+			boolean unavailable = outage != null && isAffected(queue, waiter, (urgent && mayEnter) ? 0 : PATIENCE, now);
+			if ((mayEnter && !unavailable) || !waiter.claim()) {
+				return Verdict.NOT_REFUSED;
+			}
+			queue.remove(waiter);
+			return unavailable ? Verdict.UNAVAILABLE : Verdict.BUSY;
+		});
+		if (verdict == Verdict.BUSY) {
+			waiter.refusedBecause(reason);
+			waiter.endBusy(holder);
+		}
+		else if (verdict == Verdict.UNAVAILABLE && outage != null) {
+			waiter.fail(unavailable(waiter, reason, outage));
+		}
+		return verdict != Verdict.NOT_REFUSED;
+	}
+
+	private static boolean isAffected(LocalQueue queue, Waiter waiter, long patience, long now) {
+		HeldLease lease = queue.lease();
+		Contender contender = queue.contenderFor(waiter);
+		if (contender == null || (lease != null && lease.isHeld(now))) {
+			return false;
+		}
+		return contender.failure() != null || (!contender.isAnswered() && now - contender.askedAt(now) >= patience);
+	}
+
+	/**
+	 * Create an error without a stack trace or cause. Refusals come by the thousand, and
+	 * a web server logs each one that the application does not handle.
+	 */
+	private static LockStoreUnavailableException unavailable(Waiter waiter, String reason, LockStoreException outage) {
+		LockStoreUnavailableException refusal = new LockStoreUnavailableException(
+				"Lock '%s' was refused: the store is unavailable, and %s. Check the store, whose first failure was: %s"
+					.formatted(waiter.key(), reason, outage.getMessage()),
+				null);
+		refusal.setStackTrace(new StackTraceElement[0]);
+		return refusal;
+	}
+
+	private enum Verdict {
+
+		NOT_REFUSED, BUSY, UNAVAILABLE
+
+	}
+
+}
