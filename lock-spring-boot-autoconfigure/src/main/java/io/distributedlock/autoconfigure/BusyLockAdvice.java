@@ -1,25 +1,40 @@
 package io.distributedlock.autoconfigure;
 
 import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockStoreUnavailableException;
 
+import org.springframework.http.HttpHeaders;
+import org.springframework.http.HttpStatus;
 import org.springframework.http.ProblemDetail;
+import org.springframework.http.ResponseEntity;
 import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.RestControllerAdvice;
 
 /**
- * Answers requests whose lock is busy. The answer names neither the key nor the holder,
- * because both may be confidential.
+ * Answers requests whose lock is busy, or whose store is unavailable. The answer names
+ * neither the key nor the holder, because both may be confidential. Nothing is logged
+ * here: the engine reports an outage once, however many requests it affects.
  *
- * @param status the HTTP status
+ * @param status the HTTP status for a busy lock
  */
 @RestControllerAdvice
 record BusyLockAdvice(int status) {
+
+	private static final String RETRY_AFTER_SECONDS = "5";
 
 	@ExceptionHandler
 	ProblemDetail handle(LockNotAcquiredException ex) {
 		ProblemDetail problem = ProblemDetail.forStatus(this.status);
 		problem.setDetail("Another request is working on this. Try again.");
 		return problem;
+	}
+
+	@ExceptionHandler
+	ResponseEntity<ProblemDetail> handle(LockStoreUnavailableException ex) {
+		return ResponseEntity.status(HttpStatus.SERVICE_UNAVAILABLE)
+			.header(HttpHeaders.RETRY_AFTER, RETRY_AFTER_SECONDS)
+			.body(ProblemDetail.forStatusAndDetail(HttpStatus.SERVICE_UNAVAILABLE,
+					"This cannot be done at the moment. Try again later."));
 	}
 
 }
