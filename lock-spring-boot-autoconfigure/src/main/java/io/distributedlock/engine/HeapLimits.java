@@ -1,34 +1,30 @@
 package io.distributedlock.engine;
 
-import java.lang.management.ManagementFactory;
-import java.lang.management.MemoryPoolMXBean;
-import java.lang.management.MemoryType;
-import java.lang.management.MemoryUsage;
 import java.util.Collection;
 import java.util.List;
-import java.util.function.DoubleSupplier;
 
 import io.distributedlock.InvalidLockKeyException;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockSpec;
 
 /**
- * How many waiters, and how many keys of one call, fit into the heap.
+ * How many waiters, and how many keys of one call, fit into the heap. The limits follow
+ * from its maximum size alone, as its current use includes garbage.
  */
 final class HeapLimits {
 
-	static final HeapLimits OF_JVM = new HeapLimits(Runtime.getRuntime().maxMemory(), OldGeneration::usedShare);
+	static final HeapLimits OF_JVM = new HeapLimits(Runtime.getRuntime().maxMemory());
 
-	static final int MAX_WAITERS_PER_LOCK = 100_000;
+	private static final int MAX_WAITERS_PER_LOCK = 100_000;
 
-	static final int MAX_WAITERS = 200_000;
+	private static final int MAX_WAITERS = 200_000;
+
+	private static final int BYTES_PER_WAITER = 2048;
 
 	/**
-	 * Three times the size of an observed call of a {@code Mono} method.
+	 * One and a half times the size of an observed call of a {@code Mono} method.
 	 */
-	private static final int HEAP_PER_WAITER = 8192;
-
-	private static final double CROWDED = 0.6;
+	private static final int BYTES_PER_OBSERVED_WAITER = 4096;
 
 	private static final int SHORT_QUEUE = 100;
 
@@ -45,34 +41,55 @@ final class HeapLimits {
 
 	private final long heap;
 
-	private final long safeWaiters;
-
-	private final DoubleSupplier usedShare;
-
-	HeapLimits(long heap, DoubleSupplier usedShare) {
+	HeapLimits(long heap) {
 		this.heap = heap;
-		this.safeWaiters = heap / HEAP_PER_WAITER;
-		this.usedShare = usedShare;
-	}
-
-	long megabytes() {
-		return this.heap / MEGABYTE;
 	}
 
 	/**
-	 * Return the length at which a queue is full. Waiters differ widely in size, so their
-	 * number alone does not show that the heap runs out. Long queues close first, which
-	 * spares the locks that are not overloaded.
-	 * @param waiters the waiters of all locks
+	 * Return the number of waiters below which no queue is full.
 	 */
-	int queueLimit(int waiters) {
+	int safeWaiters() {
+		return Math.min(fittingWaiters(true), MAX_WAITERS_PER_LOCK);
+	}
+
+	/**
+	 * Return the length at which a queue is full. Long queues close first, which spares
+	 * the locks that are not overloaded.
+	 * @param waiters the waiters of all locks
+	 * @param observed whether the new waiter has an observation
+	 */
+	int queueLimit(int waiters, boolean observed) {
 		if (waiters >= MAX_WAITERS) {
 			return 0;
 		}
-		if (waiters < this.safeWaiters || this.usedShare.getAsDouble() < CROWDED) {
+		int fitting = fittingWaiters(observed);
+		if (waiters < fitting) {
 			return MAX_WAITERS_PER_LOCK;
 		}
-		return (waiters < 2 * this.safeWaiters) ? SHORT_QUEUE : 1;
+		return (waiters < fitting + fitting / 8) ? SHORT_QUEUE : 1;
+	}
+
+	private int fittingWaiters(boolean observed) {
+		return (int) Math.min(room() / (observed ? BYTES_PER_OBSERVED_WAITER : BYTES_PER_WAITER), MAX_WAITERS);
+	}
+
+	/**
+	 * Return the bytes that even a small application leaves to the locks.
+	 */
+	private long room() {
+		return this.heap - Math.min(SMALL_APPLICATION, this.heap / 2);
+	}
+
+	/**
+	 * Describe the limits of waiters for a warning.
+	 */
+	String describe(boolean observed) {
+		return "The limits are %d for a lock and %d in all, with a heap of %d MB."
+			.formatted(Math.min(fittingWaiters(observed), MAX_WAITERS_PER_LOCK), fittingWaiters(observed), megabytes());
+	}
+
+	private long megabytes() {
+		return this.heap / MEGABYTE;
 	}
 
 	/**
@@ -86,39 +103,13 @@ final class HeapLimits {
 		long perKey = listeners.stream().mapToLong((listener) -> listener.bytesPerHold(first)).sum()
 				+ (async ? BYTES_PER_ASYNC_KEY : BYTES_PER_KEY);
 		long keys = specs.stream().map(LockSpec::key).distinct().count();
-		long needed = keys * perKey + Math.min(SMALL_APPLICATION, this.heap / 2);
+		long needed = keys * perKey + this.heap - room();
 		if (needed > this.heap) {
 			throw new InvalidLockKeyException(
 					"A call has %d lock keys, which need a heap of at least %d MB, but the JVM has %d MB. "
 						.formatted(keys, needed / MEGABYTE + 1, megabytes())
 							+ "Raise -Xmx, split the work, or lock what the keys have in common.");
 		}
-	}
-
-	/**
-	 * The pools of long-lived objects, loaded on first use. The young generation, which
-	 * supports no threshold, is mostly garbage.
-	 */
-	private static final class OldGeneration {
-
-		private static final List<MemoryPoolMXBean> POOLS = ManagementFactory.getMemoryPoolMXBeans()
-			.stream()
-			.filter((pool) -> pool.getType() == MemoryType.HEAP && pool.isUsageThresholdSupported())
-			.toList();
-
-		static double usedShare() {
-			double used = 0;
-			long max = 0;
-			for (MemoryPoolMXBean pool : POOLS) {
-				MemoryUsage usage = pool.getUsage();
-				used += usage.getUsed();
-				max = Math.max(max, usage.getMax());
-			}
-			Runtime runtime = Runtime.getRuntime();
-			return (max > 0) ? used / max
-					: (double) (runtime.totalMemory() - runtime.freeMemory()) / runtime.maxMemory();
-		}
-
 	}
 
 }

@@ -53,13 +53,15 @@ final class LocalQueues {
 	}
 
 	/**
-	 * Return whether there is no room for another waiter. Concurrent callers may exceed
-	 * the limits by one each.
+	 * Return the number of waiters of all locks.
 	 */
-	boolean isFull(QueueKey queueKey) {
-		int all = this.waiting.get();
-		int limit = HeapLimits.OF_JVM.queueLimit(all);
-		return limit == 0 || (all >= limit && Boolean.TRUE.equals(visit(queueKey, (queue) -> queue.size() >= limit)));
+	int waiting() {
+		return this.waiting.get();
+	}
+
+	int length(QueueKey queueKey) {
+		Integer length = visit(queueKey, LocalQueue::size);
+		return (length != null) ? length : 0;
 	}
 
 	/**

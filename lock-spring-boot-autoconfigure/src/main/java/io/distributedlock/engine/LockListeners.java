@@ -6,6 +6,7 @@ import java.util.function.Consumer;
 
 import io.distributedlock.LockAlreadyHeldException;
 import io.distributedlock.LockException;
+import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.internal.Warnings;
@@ -49,6 +50,23 @@ final class LockListeners {
 	 */
 	boolean isEmpty() {
 		return this.listeners.length == 0;
+	}
+
+	/**
+	 * Return whether a listener keeps an observation for each caller of a lock.
+	 */
+	boolean observe(LockSpec spec) {
+		for (LockListener listener : this.listeners) {
+			try {
+				if (listener.bytesPerHold(spec) > 0) {
+					return true;
+				}
+			}
+			catch (RuntimeException ex) {
+				failed(listener, ex);
+			}
+		}
+		return false;
 	}
 
 	void acquiring(Waiter waiter) {

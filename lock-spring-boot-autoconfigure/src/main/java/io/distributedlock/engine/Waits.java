@@ -44,6 +44,8 @@ final class Waits implements Contenders.Listener {
 
 	private static final Log logger = LogFactory.getLog(Waits.class);
 
+	private static final int SAFE_WAITERS = HeapLimits.OF_JVM.safeWaiters();
+
 	private final LockSettings settings;
 
 	private final LockClock clock;
@@ -273,10 +275,7 @@ final class Waits implements Contenders.Listener {
 		if (this.overdue.refuseIfOverloaded(waiter)) {
 			return;
 		}
-		// Lock.lock() cannot be told that a lock is busy. Its thread bounds it
-		if (this.queues.isFull(waiter.queueKey())
-				&& (waiter.thread() == null || !LockSpec.MAX_DURATION.equals(waiter.spec().waitTime()))) {
-			turnAway(waiter);
+		if (this.queues.waiting() >= SAFE_WAITERS && turnAwayIfFull(waiter)) {
 			return;
 		}
 		if (!this.queues.add(waiter)) {
@@ -289,17 +288,30 @@ final class Waits implements Contenders.Listener {
 		}
 	}
 
-	private void turnAway(Waiter waiter) {
+	/**
+	 * End a new waiter if there is no room for it. Concurrent callers may exceed the
+	 * limits by one each.
+	 * @return whether there was no room
+	 */
+	private boolean turnAwayIfFull(Waiter waiter) {
+		// Lock.lock() cannot report a busy lock. Its waiters each occupy a thread, which
+		// bounds their number
+		if (waiter.thread() != null && LockSpec.MAX_DURATION.equals(waiter.spec().waitTime())) {
+			return false;
+		}
+		boolean observed = this.listeners.observe(waiter.spec());
+		if (this.queues.length(waiter.queueKey()) < HeapLimits.OF_JVM.queueLimit(this.queues.waiting(), observed)) {
+			return false;
+		}
 		this.warnings.warn(logger,
 				"Too many callers wait, so lock '%s' counts as busy. ".formatted(LockException.printable(waiter.key()))
-						+ "The limits are %d for a lock and %d in all, or fewer if the heap of %d MB runs short."
-							.formatted(HeapLimits.MAX_WAITERS_PER_LOCK, HeapLimits.MAX_WAITERS,
-									HeapLimits.OF_JVM.megabytes()),
+						+ HeapLimits.OF_JVM.describe(observed),
 				"too many waiters");
 		if (waiter.claim()) {
 			this.listeners.contended(waiter);
 			waiter.endBusy(this.queues.holder(waiter, this.clock.nanoTime()));
 		}
+		return true;
 	}
 
 	// The store answers

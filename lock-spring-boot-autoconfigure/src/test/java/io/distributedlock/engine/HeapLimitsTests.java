@@ -19,20 +19,29 @@ import static org.assertj.core.api.Assertions.assertThatNoException;
  */
 class HeapLimitsTests {
 
-	private final HeapLimits roomy = new HeapLimits(256 << 20, () -> 0.3);
+	private final HeapLimits small = new HeapLimits(256 << 20);
 
 	@Test
-	void crowdedHeapClosesLongQueuesFirst() {
-		HeapLimits crowded = new HeapLimits(256 << 20, () -> 0.7);
-		assertThat(crowded.queueLimit(30_000)).isEqualTo(100_000);
-		assertThat(crowded.queueLimit(40_000)).isEqualTo(100);
-		assertThat(crowded.queueLimit(70_000)).isOne();
+	void smallHeapClosesLongQueuesFirst() {
+		assertThat(this.small.safeWaiters()).isEqualTo(57_344);
+		assertThat(this.small.queueLimit(57_343, true)).isEqualTo(100_000);
+		assertThat(this.small.queueLimit(57_344, true)).isEqualTo(100);
+		assertThat(this.small.queueLimit(70_000, true)).isOne();
 	}
 
 	@Test
-	void smallWaitersReachTheFixedLimits() {
-		assertThat(this.roomy.queueLimit(199_999)).isEqualTo(100_000);
-		assertThat(this.roomy.queueLimit(200_000)).isZero();
+	void twiceAsManyWaitersFitWithoutObservations() {
+		assertThat(this.small.queueLimit(114_687, false)).isEqualTo(100_000);
+		assertThat(this.small.queueLimit(114_688, false)).isEqualTo(100);
+		assertThat(this.small.describe(false)).contains("100000 for a lock", "114688 in all", "256 MB");
+	}
+
+	@Test
+	void largeHeapHasTheFixedLimits() {
+		HeapLimits large = new HeapLimits(Long.MAX_VALUE);
+		assertThat(large.safeWaiters()).isEqualTo(100_000);
+		assertThat(large.queueLimit(199_999, true)).isEqualTo(100_000);
+		assertThat(large.queueLimit(200_000, true)).isZero();
 	}
 
 	@Test
@@ -42,13 +51,13 @@ class HeapLimitsTests {
 		registry.observationConfig().observationHandler((context) -> true);
 		List<LockListener> listeners = List.of(new LockObservations(registry, () -> "memory", null, null));
 		assertThatExceptionOfType(InvalidLockKeyException.class)
-			.isThrownBy(() -> this.roomy.checkKeys(specs, true, listeners))
+			.isThrownBy(() -> this.small.checkKeys(specs, true, listeners))
 			.withMessageContainingAll("100000 lock keys", "256 MB", "-Xmx");
 		assertThatNoException().isThrownBy(() -> {
-			this.roomy.checkKeys(specs, false, listeners);
-			this.roomy.checkKeys(Collections.nCopies(100_000, specs.get(0)), true, listeners);
+			this.small.checkKeys(specs, false, listeners);
+			this.small.checkKeys(Collections.nCopies(100_000, specs.get(0)), true, listeners);
 			registry.observationConfig().observationPredicate((name, context) -> false);
-			this.roomy.checkKeys(specs, true, listeners);
+			this.small.checkKeys(specs, true, listeners);
 		});
 	}
 
