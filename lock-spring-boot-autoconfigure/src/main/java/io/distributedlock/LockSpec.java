@@ -274,6 +274,27 @@ public final class LockSpec {
 		return this.options.method;
 	}
 
+	/**
+	 * Return this specification for a caller that expects the lock to be busy at times,
+	 * and continues without it. Such a caller is the first to give way in a deadlock.
+	 * @return an equal specification
+	 * @hidden
+	 */
+	@InternalApi
+	public LockSpec asOptional() {
+		return with((options) -> options.optional = true);
+	}
+
+	/**
+	 * Return whether the caller continues without the lock if it is busy.
+	 * @return whether this is the result of {@link #asOptional()}
+	 * @hidden
+	 */
+	@InternalApi
+	public boolean isOptional() {
+		return this.options.optional;
+	}
+
 	private static String checkKey(@Nullable String key) {
 		if (key == null || key.isBlank()) {
 			throw new InvalidLockKeyException("Lock key must not be %s. Pass a key that identifies the protected data."
@@ -701,6 +722,8 @@ public final class LockSpec {
 		private @Nullable KeySpellings spellings;
 
 		private @Nullable String method;
+
+		private boolean optional;
 
 		private static Options named(String name) {
 			Options options = new Options();

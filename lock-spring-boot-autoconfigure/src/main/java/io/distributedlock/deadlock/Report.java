@@ -28,8 +28,9 @@ record Report(Set<String> wanted, List<Wait> waits, boolean suspects, Map<String
 		this.seen.forEach((instance, version) -> text.append(NoteText.line("seen", instance, version)));
 		this.wanted.forEach((key) -> text.append(NoteText.line("wanted", key)));
 		for (Wait wait : this.waits) {
-			text.append(NoteText.line("wait", wait.number(), wait.since(), wait.thread(), wait.method(), wait.key(),
-					wait.permits(), wait.queued(), wait.millisLeft()));
+			text.append(NoteText.line("wait", wait.number(), wait.rank().since(), wait.thread(), wait.method(),
+					wait.key(), wait.permits(), wait.queued(), wait.millisLeft(), wait.rank().optional(),
+					wait.rank().waitTime()));
 			wait.holds()
 				.forEach((hold) -> text
 					.append(NoteText.line("hold", hold.key(), hold.method(), hold.exclusive(), hold.millisLeft())));
@@ -68,9 +69,11 @@ record Report(Set<String> wanted, List<Wait> waits, boolean suspects, Map<String
 	}
 
 	private static Wait readWait(String instance, List<String> line) {
-		return new Wait(instance, Long.parseLong(line.get(1)), Long.parseLong(line.get(2)), line.get(3),
-				NoteText.optional(line.get(4)), line.get(5), Integer.parseInt(line.get(6)),
-				Boolean.parseBoolean(line.get(7)), Long.parseLong(line.get(8)), new ArrayList<>());
+		Wait.Rank rank = new Wait.Rank(Boolean.parseBoolean(line.get(9)), Long.parseLong(line.get(2)),
+				Long.parseLong(line.get(10)));
+		return new Wait(instance, Long.parseLong(line.get(1)), rank, line.get(3), NoteText.optional(line.get(4)),
+				line.get(5), Integer.parseInt(line.get(6)), Boolean.parseBoolean(line.get(7)),
+				Long.parseLong(line.get(8)), new ArrayList<>());
 	}
 
 	private static Wait.Hold readHold(List<String> line) {

@@ -11,8 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param instance the unique name of its instance
  * @param number identifies the wait within the instance, and rises with each wait
- * @param since when it began, in milliseconds since 1970. It only ranks victims, so
- * clocks may differ
+ * @param rank its place among the possible victims
  * @param thread the name of the thread
  * @param method the method that waits, or null
  * @param key the lock that it wants
@@ -24,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @hidden
  */
 @InternalApi
-public record Wait(String instance, long number, long since, String thread, @Nullable String method, String key,
+public record Wait(String instance, long number, Rank rank, String thread, @Nullable String method, String key,
 		int permits, boolean queued, long millisLeft, List<Hold> holds) {
 
 	String id() {
@@ -37,6 +36,29 @@ public record Wait(String instance, long number, long since, String thread, @Nul
 		String shown = this.instance.split(":", 2)[0];
 		return new LockDeadlockException.Link(shown, this.thread, hold.key(), hold.method(), this.key, this.method,
 				this.queued);
+	}
+
+	/**
+	 * What decides which wait gives way. It never changes, so all instances agree.
+	 *
+	 * @param optional whether the caller continues without the lock if it is busy
+	 * @param since when the wait began, in milliseconds since 1970. Clocks that differ
+	 * can only change the choice of the victim
+	 * @param waitTime its whole wait time in milliseconds
+	 */
+	public record Rank(boolean optional, long since, long waitTime) {
+
+		long end() {
+			return this.since + this.waitTime;
+		}
+
+		/**
+		 * Return whether this caller is at least as ready to do without its lock.
+		 */
+		boolean isAsImpatientAs(Rank other) {
+			return this.optional == other.optional && this.waitTime <= other.waitTime;
+		}
+
 	}
 
 	/**

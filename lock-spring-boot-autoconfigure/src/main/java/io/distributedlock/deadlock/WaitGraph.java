@@ -27,19 +27,20 @@ import io.distributedlock.LockDeadlockException;
 final class WaitGraph {
 
 	/**
-	 * The latest wait gives way, so that the others keep their places in the queues.
+	 * A caller that expects to fail gives way first. Otherwise the victim is the wait
+	 * that ends first: without detection, it would be the one to fail.
 	 */
-	private static final Comparator<Wait> LATEST_FIRST = Comparator.comparingLong(Wait::since)
+	private static final Comparator<Wait> VICTIMS_FIRST = Comparator.comparing((Wait wait) -> !wait.rank().optional())
+		.thenComparingLong((wait) -> wait.rank().end())
 		.thenComparing(Wait::instance)
-		.thenComparingLong(Wait::number)
-		.reversed();
+		.thenComparingLong(Wait::number);
 
 	private static final int MAX_CANDIDATES = 8;
 
 	private final Set<Vertex> stuck = new LinkedHashSet<>();
 
 	private WaitGraph(List<Wait> waits) {
-		waits.stream().sorted(LATEST_FIRST).map(Vertex::new).forEach(this.stuck::add);
+		waits.stream().sorted(VICTIMS_FIRST).map(Vertex::new).forEach(this.stuck::add);
 		Map<String, List<Vertex>> waiters = this.stuck.stream()
 			.collect(Collectors.groupingBy((vertex) -> vertex.wait.key()));
 		for (Vertex holder : this.stuck) {
@@ -99,18 +100,20 @@ final class WaitGraph {
 	}
 
 	/**
-	 * Prefer a thread that frees the whole group, such as the writer among several
-	 * readers. It must be on every cycle, so any cycle supplies the candidates.
+	 * Among equally impatient threads, prefer one that frees the whole group, such as the
+	 * writer among several readers. It must be on every cycle, so any cycle supplies the
+	 * candidates.
 	 */
 	private static Vertex victim(Set<Vertex> group, List<Wait> members) {
-		Comparator<Vertex> order = Comparator.comparing((vertex) -> vertex.wait, LATEST_FIRST);
-		Vertex latest = Collections.min(group, order);
-		return cycle(latest).stream()
+		Comparator<Vertex> order = Comparator.comparing((vertex) -> vertex.wait, VICTIMS_FIRST);
+		Vertex first = Collections.min(group, order);
+		return cycle(first).stream()
+			.filter((candidate) -> candidate.wait.rank().isAsImpatientAs(first.wait.rank()))
 			.sorted(order)
 			.limit(MAX_CANDIDATES)
 			.filter((candidate) -> endsWithout(candidate.wait, members))
 			.findFirst()
-			.orElse(latest);
+			.orElse(first);
 	}
 
 	private static boolean endsWithout(Wait victim, List<Wait> members) {

@@ -153,15 +153,15 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	@Override
 	public Optional<LockLease> tryAcquire(LockSpec spec) {
-		try {
+		if (LockSpec.MAX_DURATION.equals(spec.waitTime())) {
+			// A caller that waits without a limit, as in Lock.lock(), would only try
+			// again, so it gets the exception of a deadlock
 			return Optional.ofNullable(this.blocking.acquire(spec, false));
 		}
+		try {
+			return Optional.ofNullable(this.blocking.acquire(spec.asOptional(), false));
+		}
 		catch (LockDeadlockException | ConnectionPoolStallException ex) {
-			// A caller that waits without a limit, as in Lock.lock(), would only try
-			// again
-			if (LockSpec.MAX_DURATION.equals(spec.waitTime())) {
-				throw ex;
-			}
 			return Optional.empty();
 		}
 	}

@@ -105,7 +105,7 @@ final class NestedWaits {
 
 		private final String wants;
 
-		private final long since;
+		private final Wait.Rank rank;
 
 		private final @Nullable String method;
 
@@ -113,7 +113,9 @@ final class NestedWaits {
 			this.waiter = waiter;
 			this.cancel = cancel;
 			this.wants = NoteText.field(waiter.key());
-			this.since = NestedWaits.this.clock.timeOfDayAt(waiter.startedAt());
+			this.rank = new Wait.Rank(waiter.spec().isOptional(),
+					NestedWaits.this.clock.timeOfDayAt(waiter.startedAt()),
+					TimeUnit.NANOSECONDS.toMillis(waiter.remaining(waiter.startedAt())));
 			this.method = (waiter.spec().method() != null) ? waiter.spec().method() : CurrentCall.method();
 			NestedWaits.this.threadLeases.held()
 				.filter((lease) -> !lease.key().equals(waiter.key()))
@@ -148,7 +150,7 @@ final class NestedWaits {
 		@Override
 		public CompletionStage<Wait> describe(Set<String> keys) {
 			return confirm(leasesOf(keys).toList()).thenCombine(permits(),
-					(holds, permits) -> new Wait(NestedWaits.this.instance, this.number, this.since, this.thread,
+					(holds, permits) -> new Wait(NestedWaits.this.instance, this.number, this.rank, this.thread,
 							this.method, this.wants, permits, permits < this.waiter.queueKey().permits(),
 							TimeUnit.NANOSECONDS.toMillis(this.waiter.remaining(now())), holds));
 		}

@@ -176,6 +176,9 @@ final class LockAnnotationParser {
 		if (this.jobs != null && job != null && !override.isDisabled()) {
 			this.jobs.add((key == null && spec.permits() == 1) ? spec.key() : null, job);
 		}
+		if (onContention != OnContention.THROW) {
+			spec = spec.asOptional();
+		}
 		return new LockDefinition(reader.location(), spec.forMethod(LockedMethod.describe(method.method())), key, job,
 				!override.isDisabled(), onContention, fallback, onStoreFailure);
 	}

@@ -2,6 +2,7 @@ package io.distributedlock.deadlock;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CyclicBarrier;
@@ -10,12 +11,14 @@ import java.util.concurrent.locks.Lock;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
+import io.distributedlock.DistributedLock;
 import io.distributedlock.LockDeadlockException;
 import io.distributedlock.LockEvent;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.OnContention;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.metrics.LockMeters;
@@ -89,6 +92,42 @@ class DeadlockApplicationTests {
 		assertThat(acquired).containsExactlyInAnyOrder(true, false);
 	}
 
+	/**
+	 * The wait of the ordinary caller ends first, so only the intent of the other caller
+	 * can make that one the victim.
+	 */
+	@ParameterizedTest
+	@ValueSource(strings = { "tryAcquire", "tryLock", "SKIP", "FALLBACK" })
+	void callerThatBacksOffSparesTheOrdinaryCaller(String way) {
+		List<Boolean> acquired = new CopyOnWriteArrayList<>();
+		this.runner.withBean(Sweeper.class).run((context) -> {
+			LockOperations locks = context.getBean(LockOperations.class);
+			assertThat(failures((first, second) -> locks.execute(first, (lease) -> {
+				meet();
+				if (second.equals(LockSpec.ofKey("a"))) {
+					return locks.acquire(second.withWaitTime(Duration.ofMinutes(1))).release();
+				}
+				return acquired.add(backOff(way, locks, context.getBean(Sweeper.class), second));
+			}))).isEmpty();
+		});
+		assertThat(acquired).containsExactly(false);
+	}
+
+	private static boolean backOff(String way, LockOperations locks, Sweeper sweeper, LockSpec spec) {
+		try {
+			return switch (way) {
+				case "tryAcquire" -> locks.tryAcquire(spec).isPresent();
+				case "tryAcquireAll" -> locks.tryAcquireAll(List.of(spec)).isPresent();
+				case "tryLock" -> locks.asLock(spec).tryLock(2, TimeUnit.MINUTES);
+				case "SKIP" -> sweeper.skip("b").isPresent();
+				default -> sweeper.fallBack("b");
+			};
+		}
+		catch (InterruptedException ex) {
+			throw new IllegalStateException(ex);
+		}
+	}
+
 	@Test
 	void leasesThatEndInTimeCauseNoVictim() {
 		this.runner.run((context) -> {
@@ -141,6 +180,24 @@ class DeadlockApplicationTests {
 				.toArray(CompletableFuture[]::new))
 			.get(20, TimeUnit.SECONDS);
 		return failures;
+	}
+
+	static class Sweeper {
+
+		@DistributedLock(key = "#key", onContention = OnContention.SKIP, waitTime = "2m")
+		Optional<String> skip(String key) {
+			return Optional.of(key);
+		}
+
+		@DistributedLock(key = "#key", onContention = OnContention.FALLBACK, fallback = "busy", waitTime = "2m")
+		boolean fallBack(String key) {
+			return true;
+		}
+
+		boolean busy(String key) {
+			return false;
+		}
+
 	}
 
 	static class Events {

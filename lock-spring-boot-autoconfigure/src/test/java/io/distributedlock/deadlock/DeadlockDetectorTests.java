@@ -17,6 +17,8 @@ import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -34,10 +36,36 @@ class DeadlockDetectorTests {
 	private final Instance there = new Instance("there");
 
 	@Test
-	void latestWaitGivesWayOnlyAfterTheOtherInstanceHasConfirmed() {
+	void waitThatEndsFirstGivesWayOnlyAfterTheOtherInstanceHasConfirmed() {
 		suspectDeadlock();
 		run(this.here, this.there);
 		assertThat(this.victims).containsExactly("here2");
+	}
+
+	@Test
+	void callerThatExpectsToFailGivesWayEvenIfItsWaitEndsLast() {
+		this.here.block(1, hold("a", true), "b", 1);
+		this.there.block(2, hold("b", true), "a", 1, new Wait.Rank(true, 2, 60_000));
+		run(this.here, this.there);
+		assertThat(this.victims).containsExactly("there2");
+	}
+
+	@Test
+	void shortWaitGivesWayEvenIfItBeganLast() {
+		this.here.block(1, hold("a", true), "b", 1);
+		this.there.block(2, hold("b", true), "a", 1, new Wait.Rank(false, 1000, 500));
+		run(this.here, this.there);
+		assertThat(this.victims).containsExactly("there2");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "true,5000", "false,500" })
+	void severalReadersThatBackOffGiveWayRatherThanOneWriter(boolean optional, long waitTime) {
+		this.here.block(1, hold("a", true), "b", 1);
+		this.there.block(2, hold("b", false), "a", 1, new Wait.Rank(optional, 2, waitTime));
+		this.there.block(3, hold("b", false), "a", 1, new Wait.Rank(optional, 3, waitTime));
+		run(this.here, this.there);
+		assertThat(this.victims).containsExactly("there2", "there3");
 	}
 
 	@Test
@@ -49,7 +77,7 @@ class DeadlockDetectorTests {
 
 	private BlockedThread suspectDeadlock() {
 		this.here.block(0, hold("c", true), "b", 1);
-		BlockedThread other = this.there.block(1, hold("b", true), "a", 1);
+		BlockedThread other = this.there.block(3, hold("b", true), "a", 1);
 		run(this.here, this.there);
 		this.here.block(2, hold("a", true), "b", 1);
 		run(this.here);
@@ -65,16 +93,16 @@ class DeadlockDetectorTests {
 		assertThat(this.victims).isEmpty();
 		this.here.block(3, hold("permits", false), "a", 1);
 		run(this.here, this.there);
-		assertThat(this.victims).containsExactly("here3");
+		assertThat(this.victims).containsExactly("here1");
 	}
 
 	@Test
 	void oneWriterGivesWayRatherThanSeveralReaders() {
-		this.here.block(1, hold("a", true), "b", 1);
+		this.there.block(1, hold("b", false), "a", 1);
 		this.there.block(2, hold("b", false), "a", 1);
-		this.there.block(3, hold("b", false), "a", 1);
+		this.here.block(3, hold("a", true), "b", 1);
 		run(this.here, this.there);
-		assertThat(this.victims).containsExactly("here1");
+		assertThat(this.victims).containsExactly("here3");
 	}
 
 	@Test
@@ -84,7 +112,7 @@ class DeadlockDetectorTests {
 		this.here.block(1, hold("a", true), "b", 1);
 		this.there.block(2, hold("b", true), "a", 1);
 		run(this.here, this.there);
-		assertThat(this.victims).containsExactly("there2");
+		assertThat(this.victims).containsExactly("here1");
 	}
 
 	private static Wait.Hold hold(String key, boolean exclusive) {
@@ -115,7 +143,11 @@ class DeadlockDetectorTests {
 		}
 
 		BlockedThread block(int number, Wait.Hold hold, String key, int permits) {
-			BlockedThread thread = new FixedThread(new Wait(this.name, number, number, this.name + number, null, key,
+			return block(number, hold, key, permits, new Wait.Rank(false, number, 5000));
+		}
+
+		BlockedThread block(int number, Wait.Hold hold, String key, int permits, Wait.Rank rank) {
+			BlockedThread thread = new FixedThread(new Wait(this.name, number, rank, this.name + number, null, key,
 					permits, false, 5000, List.of(hold)), DeadlockDetectorTests.this.victims);
 			this.detector.add(thread);
 			return thread;
