@@ -242,8 +242,11 @@ public interface LockOperations {
 	 */
 	default <T extends @Nullable Object, E extends Throwable> T execute(LockSpec spec, LockedAction<T, E> action)
 			throws E {
-		try (LockLease lease = acquire(spec)) {
-			return action.run(lease);
+		LockedSection section = LockedSection.of(LockedSection.Origin.SCOPED);
+		try (LockLease lease = section.acquire(() -> acquire(spec))) {
+			T result = action.run(lease);
+			section.setResult(result);
+			return result;
 		}
 	}
 

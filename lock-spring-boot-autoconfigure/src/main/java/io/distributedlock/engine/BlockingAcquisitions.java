@@ -9,6 +9,8 @@ import java.util.function.Supplier;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockedSection;
+import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.ThreadBoundLease;
 import org.jspecify.annotations.Nullable;
 
@@ -26,11 +28,6 @@ final class BlockingAcquisitions {
 
 	private final ThreadLeases threadLeases;
 
-	/**
-	 * Set while a thread acquires several locks.
-	 */
-	private final ThreadLocal<@Nullable Boolean> acquiringAll = new ThreadLocal<>();
-
 	BlockingAcquisitions(EngineLifecycle lifecycle, LockSettings settings, LockClock clock, ThreadLeases threadLeases) {
 		this.lifecycle = lifecycle;
 		this.settings = settings;
@@ -43,16 +40,26 @@ final class BlockingAcquisitions {
 	 * @param required whether a busy lock is an exception instead of null
 	 */
 	@Nullable LockLease acquire(LockSpec spec, boolean required) {
+		LockedSection section = LockedSection.current();
+		if (section == null) {
+			return LockedSection.of(Origin.LEASE).<@Nullable LockLease>acquire(() -> acquire(spec, required));
+		}
 		LockEngine engine = this.lifecycle.engine(spec);
-		CallPath path = (expires(spec) && this.acquiringAll.get() == null) ? locateCaller() : null;
+		CallPath path = (expires(spec) && !section.hasSeveralLocks()) ? locateCaller(section) : null;
 		LeaseHandle lease = engine.reentrancy().reenter(spec);
+		boolean acquired = false;
 		if (lease == null) {
 			Waiter waiter = blockingWaiter(engine, spec);
-			lease = await(engine, waiter);
+			lease = engine.reentrancy().awaitKept(waiter);
+			acquired = lease == null;
+			lease = acquired ? engine.waits().await(waiter) : lease;
 			if (lease == null && required) {
 				throw waiter.notAcquired(this.clock.nanoTime(), engine.callers().holderMethod(waiter),
 						ThreadLeases.keys(this.threadLeases.held()));
 			}
+		}
+		if (lease != null && !section.hasSeveralLocks()) {
+			beginLockedCode(List.of(spec), List.of(lease), acquired);
 		}
 		if (lease != null && path != null) {
 			this.threadLeases.mayBeLeftToExpire(List.of(lease), path);
@@ -66,19 +73,14 @@ final class BlockingAcquisitions {
 	 * @param inOrder acquires them, through the other methods of this class
 	 */
 	LockLeases acquireAll(Collection<LockSpec> specs, Supplier<LockLeases> inOrder) {
-		CallPath path = specs.stream().allMatch(this::expires) ? locateCaller() : null;
+		LockedSection section = LockedSection.current();
+		if (section == null) {
+			return LockedSection.of(Origin.LEASE).acquire(() -> acquireAll(specs, inOrder));
+		}
+		CallPath path = specs.stream().allMatch(this::expires) ? locateCaller(section) : null;
 		boolean anyNew = specs.stream().anyMatch((spec) -> this.threadLeases.find(spec.key()) == null);
-		LockLeases leases;
-		this.acquiringAll.set(true);
-		try {
-			leases = inOrder.get();
-		}
-		finally {
-			this.acquiringAll.remove();
-		}
-		if (anyNew) {
-			afterAcquire(specs, leases.asList());
-		}
+		LockLeases leases = section.withSeveralLocks().acquire(inOrder);
+		beginLockedCode(specs, leases.asList(), anyNew);
 		if (path != null) {
 			this.threadLeases.mayBeLeftToExpire(leases.asList()
 				.stream()
@@ -103,8 +105,8 @@ final class BlockingAcquisitions {
 	/**
 	 * Return the position of a caller that may leave its lease to expire, or null.
 	 */
-	private @Nullable CallPath locateCaller() {
-		if (CallPath.callerReleases()) {
+	private @Nullable CallPath locateCaller(LockedSection section) {
+		if (section.origin() == Origin.SCOPED) {
 			return null;
 		}
 		CallPath path = CallPath.current();
@@ -112,22 +114,18 @@ final class BlockingAcquisitions {
 		return path;
 	}
 
-	private @Nullable LeaseHandle await(LockEngine engine, Waiter waiter) {
-		LeaseHandle kept = engine.reentrancy().awaitKept(waiter);
-		if (kept != null) {
-			return kept;
-		}
-		LeaseHandle lease = engine.waits().await(waiter);
-		if (lease != null && this.lifecycle.transactionHooks() != TransactionHooks.NONE
-				&& this.acquiringAll.get() == null) {
-			afterAcquire(List.of(waiter.spec()), List.of(lease));
-		}
-		return lease;
-	}
-
-	private void afterAcquire(Collection<LockSpec> specs, List<LockLease> leases) {
+	private void beginLockedCode(Collection<LockSpec> specs, List<LockLease> leases, boolean acquired) {
+		TransactionHooks hooks = this.lifecycle.transactionHooks();
 		try {
-			this.lifecycle.transactionHooks().afterAcquire(specs);
+			if (acquired) {
+				hooks.afterAcquire(specs);
+			}
+			Runnable end = hooks.beginLockedCode(specs, acquired);
+			for (int i = 0; end != null && i < leases.size(); i++) {
+				if (leases.get(i) instanceof LeaseHandle entry) {
+					entry.setEndOfLockedCode(end);
+				}
+			}
 		}
 		catch (Throwable ex) {
 			leases.stream()

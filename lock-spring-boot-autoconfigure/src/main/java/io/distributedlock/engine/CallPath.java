@@ -5,7 +5,7 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-import io.distributedlock.LockOperations;
+import io.distributedlock.LockedSection;
 
 /**
  * The position of a thread in its code. A lease that is left to expire is never released,
@@ -14,13 +14,8 @@ import io.distributedlock.LockOperations;
  */
 final class CallPath {
 
-	/**
-	 * Given by name, so that the engine does not depend on the interceptor.
-	 */
-	static final String INTERCEPTOR = "io.distributedlock.interceptor.call.LockInterceptor";
-
 	private static final Set<String> ENGINE = Set.of(CallPath.class.getName(), BlockingAcquisitions.class.getName(),
-			LockTemplate.class.getName());
+			LockTemplate.class.getName(), LockedSection.class.getName());
 
 	/**
 	 * The frames, the innermost first.
@@ -33,22 +28,6 @@ final class CallPath {
 
 	static CallPath current() {
 		return new CallPath(StackWalker.getInstance().walk(Stream::toList));
-	}
-
-	/**
-	 * Return whether the caller of the template always releases its locks. This reads
-	 * only the innermost frames.
-	 */
-	static boolean callerReleases() {
-		return StackWalker.getInstance()
-			.walk((frames) -> frames.dropWhile((frame) -> ENGINE.contains(frame.getClassName()))
-				.limit(1)
-				.anyMatch(CallPath::releases));
-	}
-
-	private static boolean releases(StackWalker.StackFrame frame) {
-		return frame.getClassName().equals(INTERCEPTOR) || (frame.getClassName().equals(LockOperations.class.getName())
-				&& frame.getMethodName().equals("execute"));
 	}
 
 	/**

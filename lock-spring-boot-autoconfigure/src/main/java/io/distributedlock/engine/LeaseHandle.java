@@ -44,6 +44,8 @@ final class LeaseHandle extends ThreadBoundLease {
 
 	private volatile @Nullable HoldInterrupt interrupt;
 
+	private volatile @Nullable Runnable endOfLockedCode;
+
 	private volatile ReleaseOutcome outcome = ReleaseOutcome.UNCONFIRMED;
 
 	private LeaseHandle(HeldLease lease, Leases leases, int state) {
@@ -178,8 +180,7 @@ final class LeaseHandle extends ThreadBoundLease {
 	@Override
 	public void detach() {
 		if (reclaim(STATE.getAndUpdate(this, (current) -> (current != RELEASED) ? DETACHED : RELEASED)) == ATTACHED) {
-			exit();
-			endInterrupt();
+			leaveThread();
 			this.leases.detach(this.lease);
 		}
 	}
@@ -231,13 +232,28 @@ final class LeaseHandle extends ThreadBoundLease {
 	private int end() {
 		int previous = reclaim(STATE.getAndSet(this, RELEASED));
 		if (previous == ATTACHED) {
-			exit();
-			endInterrupt();
+			leaveThread();
 		}
 		if (previous != RELEASED && this.reacting) {
 			this.lease.forgetReactions(this);
 		}
 		return previous;
+	}
+
+	/**
+	 * Set an action to run when this entry is released or detached.
+	 */
+	void setEndOfLockedCode(Runnable action) {
+		this.endOfLockedCode = action;
+	}
+
+	private void leaveThread() {
+		exit();
+		endInterrupt();
+		Runnable action = this.endOfLockedCode;
+		if (action != null) {
+			action.run();
+		}
 	}
 
 	private void endInterrupt() {

@@ -49,6 +49,22 @@ public interface TransactionHooks {
 	}
 
 	/**
+	 * Called last before the caller gets its leases, also if the thread has only entered
+	 * its locks again.
+	 * @param specs the locks, at least one
+	 * @param acquired whether {@link #afterAcquire} was called for them
+	 * @return an action for the end of the locked code, or null. It runs whenever one of
+	 * the leases is released or detached, on the thread that does this, and must not
+	 * throw an exception
+	 * @throws RuntimeException if the caller must not proceed. The locks are released
+	 * @hidden
+	 */
+	@InternalApi
+	default @Nullable Runnable beginLockedCode(Collection<LockSpec> specs, boolean acquired) {
+		return null;
+	}
+
+	/**
 	 * Return the database connection of the current thread.
 	 * @return the connection, or null if it has none of a known pool
 	 * @hidden

@@ -8,6 +8,7 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockedSection;
 import io.distributedlock.engine.ConnectionPool;
 import io.distributedlock.engine.HeldConnection;
 import io.distributedlock.engine.TransactionHooks;
@@ -55,11 +56,6 @@ public final class ThreadTransactions implements TransactionHooks {
 
 	private final @Nullable ConnectionPools pools = HIKARI_PRESENT ? new ConnectionPools(JPA_PRESENT) : null;
 
-	/**
-	 * The locked call whose locks the thread is about to acquire.
-	 */
-	private final ThreadLocal<@Nullable MethodInvocation> call = new ThreadLocal<>();
-
 	private final Warnings warnings = new Warnings();
 
 	private final OwnTransactions ownTransactions;
@@ -105,20 +101,6 @@ public final class ThreadTransactions implements TransactionHooks {
 	 * @throws Throwable if the call fails
 	 */
 	public @Nullable Object aroundLock(MethodInvocation invocation) throws Throwable {
-		if (this.contexts == null && this.pools == null && !isTransactionOpen()) {
-			return invocation.proceed();
-		}
-		MethodInvocation outer = this.call.get();
-		this.call.set(invocation);
-		try {
-			return proceed(invocation);
-		}
-		finally {
-			this.call.set(outer);
-		}
-	}
-
-	private @Nullable Object proceed(MethodInvocation invocation) throws Throwable {
 		if (!isTransactionOpen()) {
 			return (this.ownPersistenceContext && this.contexts != null && !isTransactionBound())
 					? this.contexts.proceedWithout(invocation) : invocation.proceed();
@@ -166,21 +148,25 @@ public final class ThreadTransactions implements TransactionHooks {
 		}
 		boolean transactional = isTransactionOpen();
 		if (!transactional || !TransactionLocks.current().isInIndependentCall()) {
-			this.staleReads.check(spec, this.call.get(), transactional);
+			this.staleReads.check(spec, invocation(), transactional);
 		}
 	}
 
 	@Override
 	public void afterAcquire(Collection<LockSpec> specs) {
-		MethodInvocation invocation = this.call.get();
-		if (invocation != null) {
-			// Locks that the body takes are not those of the method
-			this.call.set(null);
-		}
 		if (this.contexts != null) {
-			this.contexts.afterAcquire(new Acquisition(specs, invocation),
+			this.contexts.afterAcquire(new Acquisition(specs, invocation()),
 					isTransactionOpen() ? TransactionLocks.current() : null);
 		}
+	}
+
+	/**
+	 * Return the call of the annotated method whose locks the thread is acquiring, if
+	 * any.
+	 */
+	private static @Nullable MethodInvocation invocation() {
+		LockedSection section = LockedSection.current();
+		return (section != null) ? section.invocation() : null;
 	}
 
 	/**
@@ -198,7 +184,7 @@ public final class ThreadTransactions implements TransactionHooks {
 
 	@Override
 	public @Nullable ConnectionPool neededPool() {
-		MethodInvocation invocation = this.call.get();
+		MethodInvocation invocation = invocation();
 		if (this.pools == null || invocation == null
 				|| !this.ownTransactions.beginsTransaction(invocation, isTransactionBound())) {
 			return null;

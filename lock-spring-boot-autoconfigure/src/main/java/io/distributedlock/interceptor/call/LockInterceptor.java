@@ -21,11 +21,11 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockedSection;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.ReleasingFuture;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing;
-import io.distributedlock.job.JobRun;
 import io.distributedlock.job.Jobs;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -60,6 +60,8 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	private final SingletonSupplier<LockOperations> lockOperations;
 
+	private final Steps steps;
+
 	private final LockFailures failures;
 
 	private final @Nullable PublisherExecution publishers;
@@ -92,6 +94,7 @@ public final class LockInterceptor implements MethodInterceptor {
 			@Nullable Jobs jobs, boolean logContext) {
 		this.methods = methods;
 		this.lockOperations = lockOperations;
+		this.steps = new Steps(lockOperations);
 		this.failures = new LockFailures(failureHandler, failureListeners);
 		this.publishers = LockedResult.REACTOR_PRESENT
 				? new PublisherExecution(lockOperations, this.failures, scopes, jobs) : null;
@@ -122,103 +125,41 @@ public final class LockInterceptor implements MethodInterceptor {
 			return this.publishers.run(invocation, call);
 		}
 		if (!method.isJob()) {
-			return run(invocation, call);
+			return run(invocation, call, this.steps);
 		}
 		JobCall job = JobCall.of(call, this.jobs, Firing.current());
 		// The due time belongs to this job, not to those that it calls
 		try (Firing.Scope ignored = Firing.BY_HAND.enter()) {
-			return (job.run() != null) ? runJob(invocation, job.call(), job.run()) : run(invocation, job.call());
+			return run(invocation, job.call(), (job.run() != null)
+					? new JobSteps(this.lockOperations, job.run(), this.jobCompletions) : this.steps);
 		}
 	}
 
-	private @Nullable Object run(MethodInvocation invocation, LockedCall call) throws Throwable {
-		LockedMethod method = call.method();
+	private @Nullable Object run(MethodInvocation invocation, LockedCall call, Steps steps) throws Throwable {
+		LockedSection section = LockedSection.of(invocation);
 		List<LockLease> leases;
 		try {
-			leases = acquire(call.specs());
+			leases = steps.begin(section, call.specs());
 		}
 		catch (LockException ex) {
-			return handleFailure(ex, invocation, call);
-		}
-		Object result;
-		try {
-			result = proceed(invocation, method, leases);
-		}
-		catch (Throwable ex) {
-			release(leases, ex);
-			throw ex;
-		}
-		if (method.result().isFuture() && result instanceof CompletionStage<?> stage && !isDone(stage)) {
-			LockLeases all = LockLeases.of(leases);
-			return releaseAfter(stage, all, call, (failure) -> all.releaseAsync());
-		}
-		release(leases, null);
-		return result;
-	}
-
-	private @Nullable Object runJob(MethodInvocation invocation, LockedCall call, JobRun run) throws Throwable {
-		List<LockLease> leases;
-		try {
-			leases = beginJob(call, run);
-		}
-		catch (LockException ex) {
-			Throwable earlier = run.earlierFailure();
-			if (earlier != null) {
-				throw earlier;
-			}
-			return handleFailure(run.reasonToReport(ex), invocation, call);
+			return handleFailure(steps.reasonToReport(ex), invocation, call);
 		}
 		Object result;
 		try {
 			result = proceed(invocation, call.method(), leases);
 		}
 		catch (Throwable ex) {
-			endJob(run, leases, ex);
+			steps.end(leases, null, ex);
 			throw ex;
 		}
-		if (result instanceof CompletionStage<?> stage && !isDone(stage) && call.method().result().isFuture()) {
+		section.setResult(result);
+		boolean future = call.method().result().isFuture();
+		if (future && result instanceof CompletionStage<?> stage && !isDone(stage)) {
 			LockLeases all = LockLeases.of(leases);
-			return releaseAfter(stage, all, call, (failure) -> endJobAsync(run, all, failure));
+			return releaseAfter(stage, all, call, (failure) -> steps.endAsync(all, failure));
 		}
-		endJob(run, leases, call.method().result().isFuture() ? JobCall.failureIn(result) : null);
+		steps.end(leases, future ? result : null, null);
 		return result;
-	}
-
-	private List<LockLease> beginJob(LockedCall call, JobRun run) {
-		Jobs.await(run.prepare());
-		List<LockLease> leases = acquire(call.specs());
-		try {
-			Jobs.await(run.claim(leases));
-			return leases;
-		}
-		catch (Throwable ex) {
-			release(leases, ex);
-			throw ex;
-		}
-	}
-
-	private static void endJob(JobRun run, List<LockLease> leases, @Nullable Throwable failure) {
-		try {
-			Jobs.await(run.finish(failure));
-		}
-		finally {
-			release(leases, failure);
-		}
-		Jobs.await(run.released());
-	}
-
-	/**
-	 * End a job without blocking. The locks are released even if the record fails.
-	 */
-	private CompletionStage<?> endJobAsync(JobRun run, LockLeases leases, @Nullable Throwable failure) {
-		return CompletableFuture.completedFuture(run)
-			.thenCompose((started) -> started.finish(failure))
-			.handle((recorded, unexpected) -> leases)
-			.thenCompose(LockLeases::releaseAsync)
-			.handle((released, unexpected) -> run)
-			.thenCompose(JobRun::released)
-			// The caller's stages must not run on a thread of the store
-			.handleAsync((idle, unexpected) -> run, this.jobCompletions);
 	}
 
 	/**
@@ -249,20 +190,6 @@ public final class LockInterceptor implements MethodInterceptor {
 						.formatted(invocation.getMethod(), targetClass.getName()));
 		}
 		return method;
-	}
-
-	/**
-	 * Acquire all locks or none. The result is empty only if a test has replaced the
-	 * operations with a mock, which returns null.
-	 */
-	private List<LockLease> acquire(List<LockSpec> specs) {
-		LockOperations operations = this.lockOperations.obtain();
-		if (specs.size() == 1) {
-			LockLease lease = operations.acquire(specs.get(0));
-			return (lease != null) ? List.of(lease) : List.of();
-		}
-		LockLeases leases = operations.acquireAll(specs);
-		return (leases != null) ? KeySpellings.join(specs, leases.asList()) : List.of();
 	}
 
 	private @Nullable Object handleFailure(LockException reason, MethodInvocation invocation, LockedCall call)
@@ -338,27 +265,81 @@ public final class LockInterceptor implements MethodInterceptor {
 	}
 
 	/**
-	 * Release the locks. A failed release never hides the result or the exception of the
-	 * method.
+	 * The steps before and after the method. An ordinary call only acquires and releases
+	 * its locks, and {@link JobSteps} add the record of a job.
 	 */
-	private static void release(List<LockLease> leases, @Nullable Throwable failure) {
-		try {
-			if (leases.size() == 1) {
-				leases.get(0).release();
+	static class Steps {
+
+		private final SingletonSupplier<LockOperations> lockOperations;
+
+		Steps(SingletonSupplier<LockOperations> lockOperations) {
+			this.lockOperations = lockOperations;
+		}
+
+		/**
+		 * Acquire all locks or none. The result is empty only if a test has replaced the
+		 * operations with a mock, which returns null.
+		 */
+		List<LockLease> begin(LockedSection section, List<LockSpec> specs) {
+			LockOperations operations = this.lockOperations.obtain();
+			if (specs.size() == 1) {
+				LockLease lease = section.acquire(() -> operations.acquire(specs.get(0)));
+				return (lease != null) ? List.of(lease) : List.of();
 			}
-			else if (!leases.isEmpty()) {
-				LockLeases.of(leases).close();
+			LockLeases leases = section.acquire(() -> operations.acquireAll(specs));
+			return (leases != null) ? KeySpellings.join(specs, leases.asList()) : List.of();
+		}
+
+		/**
+		 * Return the reason to handle as the annotation says, after {@link #begin} has
+		 * failed.
+		 * @throws Throwable an exception that the caller must get instead
+		 */
+		LockException reasonToReport(LockException reason) throws Throwable {
+			return reason;
+		}
+
+		/**
+		 * Release the locks after the method has ended.
+		 * @param future the completed future of the method, if it returns one
+		 * @param failure the exception of the method, if it has thrown one
+		 */
+		void end(List<LockLease> leases, @Nullable Object future, @Nullable Throwable failure) {
+			release(leases, failure);
+		}
+
+		/**
+		 * Release the locks without blocking, after the stage of the method has
+		 * completed.
+		 */
+		CompletionStage<?> endAsync(LockLeases leases, @Nullable Throwable failure) {
+			return leases.releaseAsync();
+		}
+
+		/**
+		 * Release the locks. A failed release never hides the result or the exception of
+		 * the method.
+		 */
+		static void release(List<LockLease> leases, @Nullable Throwable failure) {
+			try {
+				if (leases.size() == 1) {
+					leases.get(0).release();
+				}
+				else if (!leases.isEmpty()) {
+					LockLeases.of(leases).close();
+				}
+			}
+			catch (Throwable ex) {
+				if (failure != null && failure != ex) {
+					failure.addSuppressed(ex);
+				}
+				else {
+					logger.warn("%s could not be released; it is free when its time to live ends"
+						.formatted((leases.size() == 1) ? leases.get(0) : LockLeases.of(leases)), ex);
+				}
 			}
 		}
-		catch (Throwable ex) {
-			if (failure != null && failure != ex) {
-				failure.addSuppressed(ex);
-			}
-			else {
-				logger.warn("%s could not be released; it is free when its time to live ends"
-					.formatted((leases.size() == 1) ? leases.get(0) : LockLeases.of(leases)), ex);
-			}
-		}
+
 	}
 
 }
