@@ -13,9 +13,9 @@
 -- Returns for each lock what acquire, share or release returned, for 'renew' and 'keep' 1 if the owner held the lock and otherwise
 -- 0, or {message} if that failed.
 
+-- include uncontended.lua
 -- include token.lua
 -- include fence.lua
--- include uncontended.lua
 -- include hand-over.lua
 -- include acquire.lua
 -- include release.lua

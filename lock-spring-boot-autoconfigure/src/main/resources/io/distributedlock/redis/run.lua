@@ -12,9 +12,9 @@
 -- (A list would cost Redis as much as half of the rest of the script, so most results are numbers, and a lone number may come without
 -- the list around it.)
 
+-- include uncontended.lua
 -- include token.lua
 -- include fence.lua
--- include uncontended.lua
 -- include hand-over.lua
 -- include acquire.lua
 -- include release.lua

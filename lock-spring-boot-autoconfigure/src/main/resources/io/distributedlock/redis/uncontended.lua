@@ -1,9 +1,10 @@
 -- The fast path of run.lua and run-shared.lua: acquires and releases locks that have no waiter and no other holder. It ends the
 -- script if that is all there is to do. Otherwise `replies` has the results so far, and the script goes on with the next lock,
--- which is unchanged. Errors are left to that second attempt, too.
--- It comes before the other parts, as defining their functions costs as much as several commands.
+-- which is unchanged. Errors and every unusual case are left to that second attempt, too.
+-- It comes before the other parts and calls none of their functions: Redis defines functions anew in each call, which for those of
+-- fence.lua alone costs as much as two commands.
 
-local KEYS, ARGV, try, unpack = KEYS, ARGV, redis.pcall, table.unpack or unpack
+local KEYS, ARGV, try = KEYS, ARGV, redis.pcall
 local count = #ARGV / 3
 local keys_each = #KEYS / count
 local replies = {}
@@ -11,42 +12,61 @@ local replies = {}
 -- One command looks for the waiters and the other holders of all locks
 local contended
 if count == 1 then
-  contended = try('EXISTS', unpack(KEYS, 3))
+  contended = keys_each == 3 and try('EXISTS', KEYS[3]) or try('EXISTS', KEYS[3], KEYS[4])
 elseif count <= 256 then
-  local sets = {}
+  local sets, size, unpack = {}, 0, table.unpack or unpack
   for k = 1, #KEYS, keys_each do
-    sets[#sets + 1] = KEYS[k + 2]
+    size = size + 1
+    sets[size] = KEYS[k + 2]
     if keys_each == 4 and KEYS[k + 3] ~= KEYS[k] then
-      sets[#sets + 1] = KEYS[k + 3]
+      size = size + 1
+      sets[size] = KEYS[k + 3]
     end
   end
   contended = try('EXISTS', unpack(sets))
 end
 
 if contended == 0 then
+  local known_ttl, long_ttl, first_token, last_token
   for i = 1, count do
     local k = keys_each * (i - 1)
     local lock, fence = KEYS[k + 1], KEYS[k + 2]
     local action, owner, ttl = ARGV[3 * i - 2], ARGV[3 * i - 1], ARGV[3 * i]
+    if ttl ~= known_ttl then
+      known_ttl, long_ttl = ttl, ttl - fence_ttl > 0
+    end
     local reply = 1
     if action == 'release' then
-      if try('GET', lock) ~= owner then
-        break
-      end
-      if fence_life(ttl) ~= fence_ttl and not pcall(trim_fence, fence, 0) or try('DEL', lock) ~= 1 then
+      -- A fence that was prolonged for the lock needs trim_fence
+      if long_ttl or try('GET', lock) ~= owner or try('DEL', lock) ~= 1 then
         break
       end
     else
+      if not first_token then
+        local time = try('TIME')
+        if time.err then
+          break
+        end
+        -- The same tokens as take_tokens gives while the fence is behind the clock
+        first_token = time[1] * 1000000 + time[2]
+        local token = first_token + tokens - 1
+        last_token = string.format('%d%09d', math.floor(token / 1000000000), token % 1000000000)
+      end
       local set = action ~= 'renew' and action ~= 'keep' and try('SET', lock, owner, 'NX', 'PX', ttl)
       if not set or set.err then
         break
       end
-      local done, token = pcall(take_tokens, fence, ttl)
-      if not done then
-        call('DEL', lock)
+      local life = long_ttl and ttl or fence_ttl
+      local before = try('SET', fence, last_token, 'PX', life, 'GET')
+      if before and (tonumber(before) or first_token) >= first_token then
+        -- The fence is ahead of the clock, or the key is no fence: undo both writes, and leave it to take_tokens
+        if type(before) == 'string' then
+          redis.call('SET', fence, before, 'PX', life)
+        end
+        redis.call('DEL', lock)
         break
       end
-      reply = token
+      reply = first_token
     end
     if count == 1 then
       return reply
