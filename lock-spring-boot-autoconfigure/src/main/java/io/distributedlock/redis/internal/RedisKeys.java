@@ -214,8 +214,10 @@ public final class RedisKeys {
 	}
 
 	private static boolean isUnsafe(int c) {
-		return c == '{' || c == '}' || Character.isWhitespace(c) || Character.isSpaceChar(c)
-				|| Character.isISOControl(c);
+		if (c >= '!' && c <= '~') {
+			return c == '{' || c == '}';
+		}
+		return Character.isWhitespace(c) || Character.isSpaceChar(c) || Character.isISOControl(c);
 	}
 
 	private static String percentEncode(String key) {
