@@ -1,9 +1,6 @@
 package io.distributedlock.observation;
 
-import java.util.Locale;
-
 import io.distributedlock.observation.LockObservationDocumentation.HighCardinalityKeyNames;
-import io.distributedlock.observation.LockObservationDocumentation.LowCardinalityKeyNames;
 import io.micrometer.common.KeyValue;
 import io.micrometer.common.KeyValues;
 
@@ -13,6 +10,9 @@ import io.micrometer.common.KeyValues;
  * @since 0.1.0
  */
 public class DefaultLockAcquireObservationConvention implements LockAcquireObservationConvention {
+
+	private static final DefaultTags<LockAcquireObservationContext.Outcome> TAGS = new DefaultTags<>(
+			LockAcquireObservationContext.Outcome.class);
 
 	@Override
 	public String getName() {
@@ -26,18 +26,16 @@ public class DefaultLockAcquireObservationConvention implements LockAcquireObser
 
 	@Override
 	public KeyValues getLowCardinalityKeyValues(LockAcquireObservationContext context) {
-		return KeyValues.of(KeyValue.of(LowCardinalityKeyNames.NAME, context.getLockName()),
-				KeyValue.of(LowCardinalityKeyNames.OUTCOME, context.getOutcome().name().toLowerCase(Locale.ROOT)),
-				KeyValue.of(LowCardinalityKeyNames.MODE, context.getMode()));
+		return TAGS.of(context);
 	}
 
 	@Override
 	public KeyValues getHighCardinalityKeyValues(LockAcquireObservationContext context) {
-		KeyValues keyValues = KeyValues.of(KeyValue.of(HighCardinalityKeyNames.KEY, context.getKey()));
+		KeyValue key = KeyValue.of(HighCardinalityKeyNames.KEY, context.getKey());
 		Long token = context.getFencingToken();
-		if (token != null) {
-			keyValues = keyValues.and(KeyValue.of(HighCardinalityKeyNames.FENCING_TOKEN, token.toString()));
-		}
+		KeyValues keyValues = (token != null)
+				? KeyValues.of(KeyValue.of(HighCardinalityKeyNames.FENCING_TOKEN, token.toString()), key)
+				: KeyValues.of(key);
 		String holder = context.getHolder();
 		return (holder != null) ? keyValues.and(KeyValue.of(HighCardinalityKeyNames.HOLDER, holder)) : keyValues;
 	}

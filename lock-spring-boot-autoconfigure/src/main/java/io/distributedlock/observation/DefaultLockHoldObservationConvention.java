@@ -1,9 +1,6 @@
 package io.distributedlock.observation;
 
-import java.util.Locale;
-
 import io.distributedlock.observation.LockObservationDocumentation.HighCardinalityKeyNames;
-import io.distributedlock.observation.LockObservationDocumentation.LowCardinalityKeyNames;
 import io.micrometer.common.KeyValue;
 import io.micrometer.common.KeyValues;
 
@@ -13,6 +10,9 @@ import io.micrometer.common.KeyValues;
  * @since 0.1.0
  */
 public class DefaultLockHoldObservationConvention implements LockHoldObservationConvention {
+
+	private static final DefaultTags<LockHoldObservationContext.Outcome> TAGS = new DefaultTags<>(
+			LockHoldObservationContext.Outcome.class);
 
 	@Override
 	public String getName() {
@@ -26,15 +26,14 @@ public class DefaultLockHoldObservationConvention implements LockHoldObservation
 
 	@Override
 	public KeyValues getLowCardinalityKeyValues(LockHoldObservationContext context) {
-		return KeyValues.of(KeyValue.of(LowCardinalityKeyNames.NAME, context.getLockName()),
-				KeyValue.of(LowCardinalityKeyNames.OUTCOME, context.getOutcome().name().toLowerCase(Locale.ROOT)),
-				KeyValue.of(LowCardinalityKeyNames.MODE, context.getMode()));
+		return TAGS.of(context);
 	}
 
 	@Override
 	public KeyValues getHighCardinalityKeyValues(LockHoldObservationContext context) {
-		return KeyValues.of(KeyValue.of(HighCardinalityKeyNames.KEY, context.getKey()),
-				KeyValue.of(HighCardinalityKeyNames.FENCING_TOKEN, Long.toString(context.getFencingToken())));
+		return KeyValues.of(
+				KeyValue.of(HighCardinalityKeyNames.FENCING_TOKEN, Long.toString(context.getFencingToken())),
+				KeyValue.of(HighCardinalityKeyNames.KEY, context.getKey()));
 	}
 
 }
