@@ -29,7 +29,9 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.ScheduledLock;
+import io.distributedlock.actuate.endpoint.LocksEndpoint;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.autoconfigure.LocksEndpointAutoConfiguration;
 
 import org.springframework.boot.Banner;
 import org.springframework.boot.WebApplicationType;
@@ -44,7 +46,7 @@ import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
 /**
- * An application that compiles against the baseline. It reads commands from its standard
+ * An application that compiles against every release. It reads commands from its standard
  * input, with tabs between the words, and appends what it does to a {@link Journal}.
  */
 public final class BaselineApplication {
@@ -76,13 +78,27 @@ public final class BaselineApplication {
 		while (this.commands.hasNext()) {
 			String[] words = this.commands.next().split("\t");
 			try {
-				execute(words[0], Arrays.copyOfRange(words, 1, words.length));
-				reply("ok");
+				reply(replyTo(words[0], Arrays.copyOfRange(words, 1, words.length)));
 			}
 			catch (Throwable ex) {
 				reply((ex instanceof LockNotAcquiredException) ? "busy" : ex.toString());
 			}
 		}
+	}
+
+	private String replyTo(String command, String[] arguments) throws Exception {
+		return switch (command) {
+			case "jobs" -> endpoint().locks(null, "jobs", null, null, null).toString();
+			case "lock" -> endpoint().locks(arguments[0], null, null, null, null).toString();
+			default -> {
+				execute(command, arguments);
+				yield "ok";
+			}
+		};
+	}
+
+	private LocksEndpoint endpoint() {
+		return this.context.getBean(LocksEndpoint.class);
 	}
 
 	private void execute(String command, String[] arguments) throws Exception {
@@ -199,7 +215,8 @@ public final class BaselineApplication {
 		System.out.println("reply " + text);
 	}
 
-	@ImportAutoConfiguration({ DataRedisAutoConfiguration.class, DistributedLockAutoConfiguration.class })
+	@ImportAutoConfiguration({ DataRedisAutoConfiguration.class, DistributedLockAutoConfiguration.class,
+			LocksEndpointAutoConfiguration.class })
 	static class Locks {
 
 	}
@@ -274,6 +291,19 @@ public final class BaselineApplication {
 			section("hourly-rate", "exclusive", 50);
 		}
 
+		@Scheduled(fixedDelay = 3_600_000)
+		@ScheduledLock(name = "hourly-delay")
+		void hourlyDelay() {
+			section("hourly-delay", "exclusive", 50);
+		}
+
+		@Scheduled(fixedRate = 3_600_000)
+		@ScheduledLock(name = "failing")
+		void failing() {
+			section("failing", "exclusive", 50);
+			throw new PlannedFailure();
+		}
+
 		@Scheduled(cron = "* * * * * *")
 		@ScheduledLock(name = "frequent-cron")
 		void frequentCron() {
@@ -288,6 +318,10 @@ public final class BaselineApplication {
 
 	}
 
+	static class PlannedFailure extends RuntimeException {
+
+	}
+
 	/**
 	 * Keeps its only thread busy, so that the test decides which instance is first.
 	 */
@@ -297,7 +331,12 @@ public final class BaselineApplication {
 
 		@Override
 		public void afterPropertiesSet() {
-			setErrorHandler(BaselineApplication::recordError);
+			setErrorHandler((error) -> {
+				// A firing that overlaps the stop may find the store closed
+				if (!(error instanceof PlannedFailure) && !getScheduledExecutor().isShutdown()) {
+					recordError(error);
+				}
+			});
 			super.afterPropertiesSet();
 			execute(this.gate::join);
 		}

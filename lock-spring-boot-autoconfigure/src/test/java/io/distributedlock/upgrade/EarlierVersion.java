@@ -91,6 +91,13 @@ final class EarlierVersion {
 	}
 
 	/**
+	 * Return whether the documents of this version list a Redis key with an ending.
+	 */
+	boolean documentsKey(String ending) throws IOException {
+		return Files.readString(this.directory.resolve("docs/redis.md")).contains("}" + ending + "`");
+	}
+
+	/**
 	 * Create the Redis user that the documents of this version prescribe for locking.
 	 * @param server the server
 	 * @param redlock whether it is a Redlock node

@@ -1,109 +1,104 @@
 package io.distributedlock.upgrade;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 
-import io.distributedlock.testsupport.FaultProxy;
-import io.distributedlock.testsupport.JavaProcess;
-import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.upgrade.Journal.Section;
 import org.awaitility.Awaitility;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.AfterParameterizedClassInvocation;
+import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 /**
- * Runs a JVM of the baseline beside one of the current code, both as the Redis user that
- * the baseline documents, and with a round trip of 2 ms.
+ * Runs each release in a {@link Deployment} beside the current code. The system property
+ * {@code upgrade.baselines} lists the commits; the default is {@code .ci/baselines}.
  */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@ParameterizedClass(name = "{0}")
+@MethodSource("baselines")
 class RollingUpgradeIntegrationTests {
-
-	private static final String BASELINE = "851d95a0feb79f153d98622662d1b134776fe93e";
-
-	private static final Duration TIMEOUT = Duration.ofMinutes(2);
-
-	private static final String PATIENT_SETTINGS = String.join("\t", "distributed-lock.wait-time=30s",
-			"distributed-lock.response-timeout=10s", "distributed-lock.release-timeout=10s");
 
 	private static final List<String> KEY_PARTS = List.of("acme\t42", "a-b\tc", "a\tb-c", "a:b\tc", "a\tb:c", "a\\b\tc",
 			"a\\\tb\\", "-1\t-2", "a\\:b-c\td\\-e:f", "{ü} %\t" + "x".repeat(600));
 
-	private final List<RedisServerProcess> servers = new ArrayList<>();
+	private static final List<String> RARE_JOBS = List.of("daily-cron", "hourly-rate", "hourly-delay", "failing");
 
-	private final List<FaultProxy> proxies = new ArrayList<>();
+	private static EarlierVersion release;
 
-	private final Map<String, String> storeSettings = new HashMap<>();
+	private static Deployment deployment;
 
-	private final Map<String, JavaProcess> sides = new HashMap<>();
+	@Parameter
+	String commit;
 
-	private Journal journal;
+	static List<String> baselines() throws IOException {
+		String chosen = System.getProperty("upgrade.baselines", "");
+		return !chosen.isEmpty() ? List.of(chosen.split(","))
+				: Files.readAllLines(Path.of("../.ci/baselines"))
+					.stream()
+					.filter((line) -> !line.startsWith("#"))
+					.toList();
+	}
 
-	@BeforeAll
-	void startProcesses(@TempDir Path directory) throws Exception {
-		EarlierVersion baseline = new EarlierVersion(BASELINE, BaselineApplication.class);
-		List<String> uris = new ArrayList<>();
-		for (int i = 0; i < 4; i++) {
-			this.servers.add(RedisServerProcess.start());
-			this.proxies.add(new FaultProxy(this.servers.get(i)).roundTrip(Duration.ofMillis(2)));
-			uris.add(baseline.createUser(this.proxies.get(i), i > 0));
-		}
-		this.storeSettings.put("redis", "spring.data.redis.url=" + uris.get(0));
-		this.storeSettings.put("redlock",
-				String.join("\t", "distributed-lock.redlock.nodes=" + String.join(",", uris.subList(1, 4)),
-						"distributed-lock.redlock.nodes-persist-every-write=true",
-						"distributed-lock.redlock.node-timeout=5s", "distributed-lock.redlock.connect-timeout=10s"));
-		this.journal = new Journal(directory.resolve("journal"));
-		this.sides.put("old", baseline.startOnEarlierCode("old", this.journal.file().toString()));
-		this.sides.put("new", baseline.startOnCurrentCode("new", this.journal.file().toString()));
+	@BeforeParameterizedClassInvocation
+	static void startProcesses(String commit, @TempDir Path directory) throws Exception {
+		release = new EarlierVersion(commit, BaselineApplication.class);
+		deployment = new Deployment(release, directory);
 	}
 
 	@AfterEach
 	void stopApplications() {
-		tellBoth("stop");
+		deployment.tellBoth("stop");
 	}
 
-	@AfterAll
-	void stopProcesses() {
-		this.sides.values().forEach(JavaProcess::close);
-		this.proxies.forEach(FaultProxy::close);
-		this.servers.forEach(RedisServerProcess::close);
+	@AfterParameterizedClassInvocation
+	static void stopProcesses() {
+		deployment.close();
 	}
 
 	@ParameterizedTest
 	@CsvSource({ "redis, exclusive exclusive", "redis, fair fair", "redis, shared shared exclusive",
 			"redis, permit permit permit", "redis, joined joined", "redlock, joined joined",
-			"redlock, exclusive exclusive", "redlock, fair fair", "redlock, shared shared exclusive" })
+			"redlock, exclusive exclusive", "redlock, fair fair", "redlock, shared shared exclusive",
+			"cluster, exclusive exclusive", "cluster, fair fair", "cluster, shared shared exclusive",
+			"cluster, permit permit permit", "cluster, joined joined" })
 	void callersOfBothVersionsTakeTurns(String store, String callers) throws Exception {
-		startApplications(store);
-		tellBoth("contend", callers.replace(' ', '\t'));
+		deployment.start(store);
+		deployment.tellBoth("contend", callers.replace(' ', '\t'));
 		for (String kind : callers.split(" ")) {
 			await("30 turns between the versions of " + kind + " callers", () -> turns(kind) >= 30);
 		}
 		stopApplications();
-		this.journal.verifiedSections("stock");
+		deployment.journal().verifiedSections("stock");
 	}
 
 	private long turns(String kind) throws IOException {
-		List<String> order = this.journal.verifiedSections("stock")
+		List<String> order = deployment.journal()
+			.verifiedSections("stock")
 			.stream()
 			.filter((section) -> section.kind().equals(kind))
 			.map(Section::side)
@@ -112,9 +107,9 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "redis", "redlock" })
+	@ValueSource(strings = { "redis", "redlock", "cluster" })
 	void keysNameTheSameLocksInBothVersions(String store) throws Exception {
-		startApplications(store);
+		deployment.start(store);
 		for (String form : List.of("name", "decimal", "date", "enum")) {
 			assertExcludes("old", "new", form, KEY_PARTS.get(0));
 			assertExcludes("new", "old", form, KEY_PARTS.get(0));
@@ -130,28 +125,101 @@ class RollingUpgradeIntegrationTests {
 	private void assertExcludes(String holder, String other, String form, String parts) {
 		// On a quorum, the previous release may not have reached every node yet
 		await("a free lock", () -> {
-			String reply = request(holder, "hold", form, parts);
+			String reply = deployment.request(holder, "hold", form, parts);
 			assertThat(reply).isIn("ok", "busy");
 			return reply.equals("ok");
 		});
-		String reply = request(other, "try", form, parts);
-		tell(holder, "release");
+		String reply = deployment.request(other, "try", form, parts);
+		deployment.tell(holder, "release");
 		assertThat(reply).as("key '%s' of [%s] while the %s version holds it", form, parts, holder).isEqualTo("busy");
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old" })
+	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
+			"cluster, new, old" })
 	void jobsRunOnceAndMoveToTheRemainingVersion(String store, String first, String second) throws Exception {
 		String afterDueTime = startJobs(store, Duration.ofSeconds(3)).plusMillis(500).toString();
-		tell(first, "run-jobs", afterDueTime);
-		tell(second, "run-jobs", afterDueTime);
+		deployment.tell(first, "run-jobs", afterDueTime);
+		deployment.tell(second, "run-jobs", afterDueTime);
 		int runs = runsOf("frequent-cron").size();
 		await("runs while both versions are up", () -> runsOf("frequent-cron").size() >= runs + 2);
-		tell(first, "stop");
+		deployment.tell(first, "stop");
 		await("runs of the remaining version",
 				() -> runsOf("frequent-cron").contains(second) && runsOf("frequent-rate").contains(second));
 		assertThat(runsOf("daily-cron")).as("runs of the cron job").containsExactly(first);
 		assertThat(runsOf("hourly-rate")).as("runs of the job with a fixed rate").containsExactly(first);
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
+			"cluster, new, old" })
+	void recordAloneKeepsTheOtherVersionFromRepeatingAJob(String store, String first, String second) throws Exception {
+		assumeThat(release.documentsKey(":job")).as("the release has job records").isTrue();
+		String afterDueTime = startJobs(store, Duration.ofSeconds(3)).plusMillis(500).toString();
+		deployment.tell(first, "run-jobs", afterDueTime);
+		for (String job : RARE_JOBS) {
+			String idleLock = "lock:{%s}".formatted(job);
+			deployment.serversWith(idleLock).forEach((server) -> server.cli("DEL", idleLock));
+		}
+		deployment.tell(second, "run-jobs", afterDueTime);
+		for (String job : RARE_JOBS) {
+			assertThat(runsOf(job)).as("runs of %s", job).containsExactly(first);
+			String lastRun = lastRun(first, job);
+			assertThat(lastRun).contains(job.equals("failing") ? "outcome=failed" : "outcome=succeeded");
+			assertThat(lastRun(second, job)).as("%s in the endpoint", job).isEqualTo(lastRun);
+		}
+	}
+
+	private String lastRun(String side, String job) {
+		String jobs = deployment.request(side, "jobs");
+		Matcher matcher = Pattern.compile("name=" + job + ", (outcome=.*?), nextDue=").matcher(jobs);
+		assertThat(matcher.find()).as("%s in %s", job, jobs).isTrue();
+		return matcher.group(1);
+	}
+
+	@Test
+	void jobRecordsKeepAllTheirFields() throws Exception {
+		assumeThat(release.documentsKey(":job")).as("the release has job records").isTrue();
+		Set<String> oldFields = fieldsWrittenBy("old");
+		assertThat(oldFields).contains("daily-cron floor", "failing error", "hourly-delay delay0.task");
+		assertThat(fieldsWrittenBy("new")).containsAll(oldFields);
+	}
+
+	private Set<String> fieldsWrittenBy(String side) throws IOException {
+		String afterDueTime = startJobs("redis", Duration.ofSeconds(3)).plusMillis(500).toString();
+		// A record gets its floor when its list of cron times overflows
+		deployment.redis()
+			.cli("SET", "lock:{daily-cron}:job",
+					LongStream.rangeClosed(1, 32)
+						.mapToObj(Long::toString)
+						.collect(Collectors.joining(",", "1 cron=", "")));
+		deployment.tell(side, "run-jobs", afterDueTime);
+		Set<String> fields = new TreeSet<>();
+		for (String job : RARE_JOBS) {
+			String record = String.valueOf(deployment.redis().cli("GET", "lock:{%s}:job".formatted(job)));
+			Pattern.compile(" ([^ =]+)=")
+				.matcher(record)
+				.results()
+				.forEach((field) -> fields.add(job + " " + field.group(1)));
+		}
+		stopApplications();
+		return fields;
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
+			"cluster, new, old" })
+	void endpointShowsTheHolderInTheOtherVersion(String store, String holder, String other) throws Exception {
+		assumeThat(release.documentsKey(":notes")).as("the release has notes").isTrue();
+		deployment.start(store);
+		deployment.tell(holder, "hold", "name", "", "-");
+		try {
+			await("the method and thread of the holder", () -> deployment.request(other, "lock", "order")
+				.matches(".*heldBy=\\[[^]]*method=[^,]*Keys.name[^]]*thread=main, since=\\d.*"));
+		}
+		finally {
+			deployment.tell(holder, "release");
+		}
 	}
 
 	/**
@@ -159,7 +227,7 @@ class RollingUpgradeIntegrationTests {
 	 */
 	private Instant startJobs(String store, Duration lead) throws IOException {
 		Instant due = Instant.now().plus(lead).truncatedTo(ChronoUnit.SECONDS);
-		startApplications(store,
+		deployment.start(store,
 				"daily-cron=" + DateTimeFormatter.ofPattern("s m H * * *").format(due.atZone(ZoneOffset.UTC)));
 		if (Instant.now().isBefore(due)) {
 			return due;
@@ -169,37 +237,11 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	private List<String> runsOf(String job) throws IOException {
-		return this.journal.verifiedSections(job).stream().map(Section::side).toList();
-	}
-
-	private void startApplications(String store, String... settings) throws IOException {
-		this.servers.forEach(RedisServerProcess::flushAll);
-		this.journal.clear();
-		tellBoth("start", PATIENT_SETTINGS, this.storeSettings.get(store), String.join("\t", settings));
-	}
-
-	private void tellBoth(String... command) {
-		this.sides.values().forEach((process) -> process.send(String.join("\t", command)));
-		assertThat(List.of(reply("old"), reply("new"))).as(command[0]).containsOnly("ok");
-	}
-
-	private void tell(String side, String... command) {
-		assertThat(request(side, command)).as("%s on the %s version", command[0], side).isEqualTo("ok");
-	}
-
-	private String request(String side, String... command) {
-		this.sides.get(side).send(String.join("\t", command));
-		return reply(side);
-	}
-
-	private String reply(String side) {
-		return this.sides.get(side)
-			.awaitLine((line) -> line.startsWith("reply "), TIMEOUT)
-			.substring("reply ".length());
+		return deployment.journal().verifiedSections(job).stream().map(Section::side).toList();
 	}
 
 	private static void await(String what, Callable<Boolean> condition) {
-		Awaitility.await(what).pollInSameThread().pollDelay(Duration.ZERO).atMost(TIMEOUT).until(condition);
+		Awaitility.await(what).pollInSameThread().pollDelay(Duration.ZERO).atMost(Deployment.TIMEOUT).until(condition);
 	}
 
 }
