@@ -25,7 +25,7 @@ class LogMessagesTests {
 
 	private static final Path SOURCES = Path.of("src", "main", "java");
 
-	private static final Path DOCUMENT = Path.of("..", "docs", "operations", "README.md");
+	private static final Path DOCUMENT = Path.of("..", "docs", "operations", "log.md");
 
 	/**
 	 * A logging call, up to the first text of its message. A logger and the topic of a

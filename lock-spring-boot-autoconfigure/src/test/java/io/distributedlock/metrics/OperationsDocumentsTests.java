@@ -155,7 +155,7 @@ class OperationsDocumentsTests {
 	@Test
 	void tableContainsExactlyTheExistingMeters() throws IOException {
 		Set<String> documented = new TreeSet<>();
-		Files.readAllLines(DOCUMENTS.resolve("README.md")).forEach((line) -> {
+		Files.readAllLines(DOCUMENTS.resolve("metrics.md")).forEach((line) -> {
 			Matcher row = Pattern.compile("\\| `(distributed\\.lock\\.[\\w.]+)` \\|.*").matcher(line);
 			if (row.matches()) {
 				documented.add(row.group(1).replace('.', '_'));
