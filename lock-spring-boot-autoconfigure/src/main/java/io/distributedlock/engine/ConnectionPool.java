@@ -1,5 +1,7 @@
 package io.distributedlock.engine;
 
+import java.util.function.Predicate;
+
 import io.distributedlock.InternalApi;
 
 /**
@@ -19,8 +21,9 @@ public interface ConnectionPool {
 	String name();
 
 	/**
-	 * Return whether a further caller would have to wait for a connection.
-	 * @return whether all connections are in use or requested
+	 * Return whether a further caller would have to wait long for a connection.
+	 * @return whether all connections are in use or requested, and no unrelated
+	 * transaction is about to return one
 	 */
 	boolean isExhausted();
 
@@ -46,8 +49,21 @@ public interface ConnectionPool {
 	boolean isAwaitedBy(Thread thread);
 
 	/**
-	 * Let new transactions leave the last connection to holders of locks, for a short
-	 * time.
+	 * Return whether a thread has an open transaction on this pool.
+	 * @param thread the thread
+	 * @return false if in doubt
+	 */
+	boolean isUsedBy(Thread thread);
+
+	/**
+	 * Record that the current thread waits for a lock while it has a connection.
+	 * @param awaitedHolders tells at any time whether a thread keeps such a waiter out
+	 */
+	void addWaiter(Predicate<Thread> awaitedHolders);
+
+	/**
+	 * Let new transactions that may become waiters leave the last connection to holders
+	 * of locks, for a short time.
 	 * @param keep false to end that
 	 */
 	void keepSpare(boolean keep);

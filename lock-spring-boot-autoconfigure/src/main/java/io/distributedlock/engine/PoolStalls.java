@@ -1,7 +1,9 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
@@ -81,7 +83,7 @@ final class PoolStalls {
 	 */
 	boolean mustStepBack(Waiter holder) {
 		ConnectionPool pool = ((holder.hasCompany() || !this.connected.isEmpty()) && holder.connection() == null
-				&& !holder.queueKey().fair() && holder.spec().spellings() == null) ? neededPool() : null;
+				&& !holder.queueKey().fair()) ? neededPool() : null;
 		if (pool == null) {
 			return false;
 		}
@@ -116,6 +118,7 @@ final class PoolStalls {
 		}
 		this.connected.put(waiter, held);
 		try {
+			held.pool().addWaiter(this::isAwaitedHolder);
 			if (neededPool() != null) {
 				held.pool().keepSpare(true);
 			}
@@ -133,6 +136,16 @@ final class PoolStalls {
 				held.pool().keepSpare(false);
 			}
 		}
+	}
+
+	private boolean isAwaitedHolder(Thread thread) {
+		List<HeldLease> leases = new ArrayList<>();
+		this.connected.keySet()
+			.stream()
+			.map(Waiter::key)
+			.distinct()
+			.forEach((key) -> this.queues.forEachQueue(key, (queue) -> queue.addLeasesTo(leases)));
+		return leases.stream().anyMatch((lease) -> thread.equals(lease.thread()));
 	}
 
 	/**

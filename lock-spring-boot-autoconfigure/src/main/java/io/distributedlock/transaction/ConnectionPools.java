@@ -148,12 +148,22 @@ final class ConnectionPools {
 		@Override
 		public void beforeBegin(TransactionExecution transaction) {
 			int connections = this.pools.holders(resources(), this.pool).size();
-			this.pool.beforeBegin(connections, connections > 0 || LockLease.current().isPresent());
+			this.pool.beforeBegin(transaction.getTransactionName(), connections, LockLease.current().isPresent());
 		}
 
 		@Override
 		public void afterBegin(TransactionExecution transaction, @Nullable Throwable beginFailure) {
-			this.pool.afterBegin();
+			this.pool.afterBegin(transaction, beginFailure == null);
+		}
+
+		@Override
+		public void afterCommit(TransactionExecution transaction, @Nullable Throwable commitFailure) {
+			this.pool.afterCompletion(transaction);
+		}
+
+		@Override
+		public void afterRollback(TransactionExecution transaction, @Nullable Throwable rollbackFailure) {
+			this.pool.afterCompletion(transaction);
 		}
 
 	}

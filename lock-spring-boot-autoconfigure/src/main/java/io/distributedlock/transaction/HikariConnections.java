@@ -6,16 +6,19 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 import com.zaxxer.hikari.HikariDataSource;
 import com.zaxxer.hikari.HikariPoolMXBean;
 import io.distributedlock.engine.ConnectionPool;
 
+import org.springframework.transaction.TransactionExecution;
+
 /**
  * A pool of HikariCP. It has no priorities, so to keep its last connection for the holder
- * of a lock, other transactions queue here instead of there. Loaded only if HikariCP is
- * present.
+ * of a lock, transactions that may become waiters queue here instead of there. Loaded
+ * only if HikariCP is present.
  */
 final class HikariConnections implements ConnectionPool {
 
@@ -40,6 +43,10 @@ final class HikariConnections implements ConnectionPool {
 
 	private final ReentrantLock queue = new ReentrantLock(true);
 
+	private final PoolUsers users = new PoolUsers();
+
+	private volatile Predicate<Thread> awaitedHolders = (thread) -> false;
+
 	private volatile long spareUntil = System.nanoTime();
 
 	/**
@@ -58,7 +65,21 @@ final class HikariConnections implements ConnectionPool {
 
 	@Override
 	public boolean isExhausted() {
-		return available() <= 0;
+		int available = available();
+		return available <= 0 && available + comingBack() <= 0;
+	}
+
+	/**
+	 * Return the number of connections that unrelated transactions use or request, and
+	 * will return soon.
+	 */
+	private long comingBack() {
+		long begun = this.users.endingSoon();
+		return begun + this.beginning.values().stream().filter(this::isUnrelated).count();
+	}
+
+	private boolean isUnrelated(Begin begin) {
+		return !begin.urgent() && !this.users.mayWait(begin.name());
 	}
 
 	private int available() {
@@ -110,6 +131,17 @@ final class HikariConnections implements ConnectionPool {
 	}
 
 	@Override
+	public boolean isUsedBy(Thread thread) {
+		return this.users.hasTransaction(thread);
+	}
+
+	@Override
+	public void addWaiter(Predicate<Thread> awaitedHolders) {
+		this.awaitedHolders = awaitedHolders;
+		this.users.waits();
+	}
+
+	@Override
 	public void keepSpare(boolean keep) {
 		this.spareUntil = System.nanoTime() + (keep ? SPARE_TIME : 0);
 	}
@@ -127,16 +159,16 @@ final class HikariConnections implements ConnectionPool {
 	/**
 	 * Record that the current thread begins a transaction, after a delay if it would take
 	 * the spare connection.
+	 * @param name the name of the transaction
 	 * @param connections how many connections of this pool the thread has
-	 * @param urgent whether other callers may be waiting for the thread, so it must not
-	 * be delayed
+	 * @param locked whether the thread holds a lock
 	 */
-	void beforeBegin(int connections, boolean urgent) {
-		Begin begin = new Begin(connections, urgent, System.nanoTime());
+	void beforeBegin(String name, int connections, boolean locked) {
+		Begin begin = new Begin(name, connections, locked, System.nanoTime());
 		// First, so that either a new holder sees this thread, or this thread its
 		// reservation
 		this.beginning.put(Thread.currentThread(), begin);
-		if (urgent || !(this.queue.isLocked() || isSpareWanted())) {
+		if (begin.urgent() || isUnrelated(begin) || !(this.queue.isLocked() || isSpareWanted())) {
 			return;
 		}
 		this.beginning.remove(Thread.currentThread());
@@ -160,11 +192,21 @@ final class HikariConnections implements ConnectionPool {
 		// If another listener fails, the end of a begin is never reported
 		long oldest = begin.since() - MAX_DELAY - TimeUnit.MILLISECONDS.toNanos(this.source.getConnectionTimeout());
 		this.beginning.values().removeIf((other) -> other.since() - oldest < 0);
-		while (isSpareWanted() && available() <= 1 && !isSpareContested()
+		while (isSpareWanted() && isLastConnection() && !isSpareContested()
 				&& System.nanoTime() - begin.since() < MAX_DELAY) {
 			TimeUnit.MILLISECONDS.sleep(1);
 		}
 		this.beginning.put(Thread.currentThread(), begin);
+	}
+
+	/**
+	 * Return whether one more waiter could leave the next holder without a connection.
+	 * The connection that a holder has taken under its lock serves the next one, too.
+	 */
+	private boolean isLastConnection() {
+		int available = available();
+		return available <= 1
+				&& available + comingBack() + (this.users.isUsedUnderLockBy(this.awaitedHolders) ? 1 : 0) <= 1;
 	}
 
 	private boolean isSpareWanted() {
@@ -175,12 +217,32 @@ final class HikariConnections implements ConnectionPool {
 		return this.spareUntil - now > 0 || !this.reservations.isEmpty();
 	}
 
-	void afterBegin() {
-		this.beginning.remove(Thread.currentThread());
+	void afterBegin(TransactionExecution transaction, boolean begun) {
+		Begin begin = this.beginning.remove(Thread.currentThread());
+		// A savepoint takes no connection
+		if (begin != null && begun && !transaction.isNested()) {
+			this.users.begun(transaction, begin.connections(), begin.locked(), this.source.getMaximumPoolSize());
+		}
 		reserve(false);
 	}
 
-	private record Begin(int connections, boolean urgent, long since) {
+	/**
+	 * Record that a transaction of the current thread is about to return its connection.
+	 */
+	void afterCompletion(TransactionExecution transaction) {
+		this.users.ended(transaction);
+	}
+
+	private record Begin(String name, int connections, boolean locked, long since) {
+
+		/**
+		 * Return whether other callers may be waiting for the thread, so it must not be
+		 * delayed.
+		 */
+		boolean urgent() {
+			return this.locked || this.connections > 0;
+		}
+
 	}
 
 }

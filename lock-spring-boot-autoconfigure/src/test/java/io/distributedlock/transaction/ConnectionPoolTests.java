@@ -14,7 +14,9 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.Phaser;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
 import com.zaxxer.hikari.HikariDataSource;
 import io.distributedlock.ConnectionPoolStallException;
@@ -39,6 +41,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -215,6 +218,60 @@ class ConnectionPoolTests {
 		assertThat(failures()).isEmpty();
 	}
 
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void lastConnectionIsNotKeptOnceTheHolderHasItsOwn(boolean requiresNew) {
+		this.pool.setMaximumPoolSize(requiresNew ? 4 : 3);
+		CountDownLatch begun = new CountDownLatch(1);
+		Runnable work = () -> {
+			begun.countDown();
+			this.proceed.join();
+		};
+		Stock stock = this.context.getBean(Stock.class);
+		call(requiresNew ? () -> inTransaction(() -> stock.changeSeparately(work)) : () -> stock.change(work));
+		await(() -> begun.getCount() == 0);
+		queueUp(() -> inTransaction(() -> stock.changeSeparately(work)));
+		assertThat(isDelayed("")).isFalse();
+		this.proceed.complete(null);
+		assertThat(failures()).isEmpty();
+	}
+
+	@Test
+	void lastConnectionIsKeptOnlyFromTransactionsThatHaveWaitedForALock() {
+		try (LockLease lease = this.locks.acquire(LOCK)) {
+			queueUpInTransactions(LOCK, 1);
+			// Each new wait lets the pool keep the connection for another second
+			call(() -> inTransaction(() -> {
+				while (!this.proceed.isDone()) {
+					this.locks.tryAcquire(LOCK.withWaitTime(Duration.ofMillis(50)));
+				}
+			}));
+			await(() -> this.pool.getHikariPoolMXBean().getActiveConnections() == 2 && isDelayed(""));
+			assertThat(isDelayed("report")).isFalse();
+			this.proceed.complete(null);
+			await(() -> this.calls.get(1).isDone());
+		}
+		assertThat(failures()).isEmpty();
+	}
+
+	/**
+	 * Run an empty transaction, and return whether the guard made it sleep.
+	 */
+	private boolean isDelayed(String name) {
+		TransactionTemplate template = new TransactionTemplate(this.manager);
+		template.setName(name);
+		Thread thread = new Thread(() -> template.execute((status) -> name));
+		thread.start();
+		AtomicBoolean slept = new AtomicBoolean();
+		await(() -> {
+			if (Stream.of(thread.getStackTrace()).anyMatch((frame) -> frame.getMethodName().equals("sleep"))) {
+				slept.set(true);
+			}
+			return slept.get() || !thread.isAlive();
+		});
+		return slept.get();
+	}
+
 	private void assertAllKeepWaiting() {
 		await(() -> this.pool.getHikariPoolMXBean().getThreadsAwaitingConnection() == 1);
 		Awaitility.await().during(Duration.ofMillis(400)).until(() -> this.calls.stream().noneMatch(Future::isDone));
@@ -289,6 +346,12 @@ class ConnectionPoolTests {
 		@DistributedLock(name = "stock", key = "1")
 		@Transactional
 		void change(Runnable change) {
+			change.run();
+		}
+
+		@DistributedLock(name = "stock", key = "1")
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		void changeSeparately(Runnable change) {
 			change.run();
 		}
 
