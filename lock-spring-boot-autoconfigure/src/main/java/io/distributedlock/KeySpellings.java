@@ -1,65 +1,208 @@
 package io.distributedlock;
 
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+import org.jspecify.annotations.Nullable;
 
 /**
- * The two whole keys of one thing, if earlier versions spell its key differently. A call
- * holds both, so that it excludes instances of those versions.
+ * The whole keys of one lock, if earlier versions spell its key differently. A call holds
+ * all of them, so that it excludes instances of those versions.
+ * <p>
+ * Usually the store takes the former keys with the current one, and the engine sees one
+ * lock. Only in two cases is a former key {@link #separate a lock of its own}:
+ * <ul>
+ * <li>The caller already holds some of the keys, but not all.
+ * <li>Earlier versions take another lock of the call between two of the keys.
+ * </ul>
  *
  * @param current the key that users see
- * @param former the key of earlier versions
+ * @param formerKeys the keys that the store takes with that of the specification, sorted
+ * @param position the text by which the lock is sorted among those of a call
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-public record KeySpellings(String current, String former) {
+public record KeySpellings(String current, List<String> formerKeys, String position) {
 
 	/**
 	 * The order in which locks are acquired: that of their keys, as in earlier versions,
 	 * except that a current spelling never follows its former one. Otherwise, a caller
 	 * that holds only the current spelling could not enter again with both.
 	 */
-	public static final Comparator<LockSpec> ORDER = Comparator.comparing(KeySpellings::position)
+	public static final Comparator<LockSpec> ORDER = Comparator.comparing(KeySpellings::positionOf)
 		.thenComparing(LockSpec::key, Comparator.reverseOrder());
 
 	/**
-	 * Return whether a lock is held only to exclude earlier versions.
-	 * @param spec the lock
-	 * @return whether its key is a former spelling
+	 * Chooses between two locks with one key. A key that the call names itself is never
+	 * hidden as the former spelling of another.
 	 */
-	public static boolean isFormer(LockSpec spec) {
-		KeySpellings spellings = spec.spellings();
-		return spellings != null && spellings.former.equals(spec.key());
+	private static final Comparator<LockSpec> PREFERENCE = Comparator.comparingInt(LockSpec::permits)
+		.thenComparing(LockSpec::isAuxiliary);
+
+	/**
+	 * Let a lock hold further former keys.
+	 * @param spec the lock
+	 * @param formerKeys whole keys, which may include those that it has
+	 * @return the lock with all former keys
+	 */
+	public static LockSpec add(LockSpec spec, List<String> formerKeys) {
+		if (formerKeys.isEmpty()) {
+			return spec;
+		}
+		List<String> all = (formerKeys.size() == 1 && spec.formerKeys().isEmpty()) ? formerKeys
+				: Stream.concat(spec.formerKeys().stream(), formerKeys.stream()).distinct().sorted().toList();
+		String position = (all.get(0).compareTo(spec.key()) < 0) ? all.get(0) : spec.key();
+		return spec.withSpellings(spec.key(), new KeySpellings(spec.key(), all, position));
 	}
 
 	/**
-	 * Join the leases of both spellings of each key, on the thread that acquired them.
+	 * Combine two specifications of one key.
+	 * @param first one specification
+	 * @param other another
+	 * @return the one with fewer permits, or else the first, with the former keys of both
+	 */
+	public static LockSpec merge(LockSpec first, LockSpec other) {
+		return (PREFERENCE.compare(other, first) < 0) ? add(other, first.formerKeys()) : add(first, other.formerKeys());
+	}
+
+	/**
+	 * Return the key that users see for a lock.
+	 * @param spec the lock, which may be a {@link #separate separate} former key
+	 * @return the current key
+	 */
+	public static String currentKey(LockSpec spec) {
+		KeySpellings spellings = spec.spellings();
+		return (spellings != null) ? spellings.current : spec.key();
+	}
+
+	/**
+	 * Sort the locks of a call, one for each key. Former keys become separate locks if
+	 * this call could otherwise deadlock with an earlier version, or with itself.
+	 * @param specs the locks
+	 * @return the locks in the order in which to acquire them
+	 */
+	public static List<LockSpec> inOrder(Collection<LockSpec> specs) {
+		List<LockSpec> sorted = sorted(specs.stream());
+		return agreeWithFormerOrder(sorted) ? sorted
+				: sorted(sorted.stream().flatMap((spec) -> separate(spec, List.of()).stream()));
+	}
+
+	private static List<LockSpec> sorted(Stream<LockSpec> specs) {
+		Map<String, LockSpec> byKey = new TreeMap<>();
+		specs.forEach((spec) -> byKey.merge(spec.key(), spec, KeySpellings::merge));
+		return byKey.values().stream().sorted(ORDER).toList();
+	}
+
+	/**
+	 * Return whether a version that knows only the former keys takes the locks in the
+	 * same order, and no former key is the key of another lock.
+	 */
+	private static boolean agreeWithFormerOrder(List<LockSpec> sorted) {
+		if (sorted.stream().allMatch((spec) -> spec.formerKeys().isEmpty())) {
+			return true;
+		}
+		Set<String> keys = new HashSet<>();
+		sorted.forEach((spec) -> keys.add(spec.key()));
+		String previous = "";
+		for (LockSpec spec : sorted) {
+			for (String key : spec.formerKeys().isEmpty() ? List.of(spec.key()) : spec.formerKeys()) {
+				if (key.compareTo(previous) <= 0 || (!key.equals(spec.key()) && keys.contains(key))) {
+					return false;
+				}
+				previous = key;
+			}
+		}
+		return true;
+	}
+
+	/**
+	 * Make locks of their own of the former keys of a lock.
+	 * @param spec the lock
+	 * @param together the former keys that the current key is to have instead
+	 * @return the lock of the current key, followed by those of the other former keys
+	 */
+	public static List<LockSpec> separate(LockSpec spec, List<String> together) {
+		if (spec.formerKeys().equals(together)) {
+			return List.of(spec);
+		}
+		// A lease that is passed on would have a token from before the other grant
+		LockSpec fair = spec.withFair(true);
+		List<LockSpec> parts = new ArrayList<>();
+		parts.add(fair.withSpellings(spec.key(), new KeySpellings(spec.key(), together, positionOf(spec))));
+		for (String key : spec.formerKeys()) {
+			if (!together.contains(key)) {
+				parts.add(fair.withSpellings(key, new KeySpellings(spec.key(), List.of(), key)));
+			}
+		}
+		return parts;
+	}
+
+	/**
+	 * Acquire the keys of a lock as separate locks, on a thread that holds some of them.
+	 * @param spec the lock, with its wait time
+	 * @param acquire acquires or enters one lock, and returns null if it is busy
+	 * @return one lease for all keys, or null if one is busy
+	 */
+	public static @Nullable LockLease acquireSeparately(LockSpec spec,
+			Function<LockSpec, @Nullable LockLease> acquire) {
+		long start = System.nanoTime();
+		List<LockSpec> parts = separate(spec, List.of());
+		List<LockLease> leases = new ArrayList<>();
+		try {
+			for (LockSpec part : parts) {
+				LockLease lease = acquire.apply(part.afterWaiting(Duration.ofNanos(System.nanoTime() - start)));
+				if (lease == null) {
+					return null;
+				}
+				leases.add(lease);
+			}
+			return leases.stream().reduce(SpellingsLease::new).orElseThrow();
+		}
+		finally {
+			if (leases.size() < parts.size()) {
+				LockLeases.discardAll(leases);
+			}
+		}
+	}
+
+	/**
+	 * Join the leases of separate former keys with those of their current keys.
 	 * @param specs the locks of a call
-	 * @param leases their leases, in any order
+	 * @param leases their leases, in the same order
 	 * @return one lease for each current key
 	 */
 	public static List<LockLease> join(List<LockSpec> specs, List<LockLease> leases) {
-		if (leases.size() < 2 || specs.stream().noneMatch(KeySpellings::isFormer)) {
+		if (leases.size() < 2 || specs.stream().noneMatch(LockSpec::isAuxiliary)) {
 			return leases;
 		}
 		Map<String, LockLease> byKey = new LinkedHashMap<>();
-		leases.forEach((lease) -> byKey.put(lease.key(), lease));
-		for (LockSpec spec : specs) {
-			LockLease former = isFormer(spec) ? byKey.remove(spec.key()) : null;
-			if (former != null) {
-				byKey.merge(Objects.requireNonNull(spec.spellings()).current, former, SpellingsLease::new);
+		for (int i = 0; i < specs.size(); i++) {
+			if (!specs.get(i).isAuxiliary()) {
+				byKey.put(specs.get(i).key(), leases.get(i));
+			}
+		}
+		for (int i = 0; i < specs.size(); i++) {
+			if (specs.get(i).isAuxiliary()) {
+				byKey.merge(currentKey(specs.get(i)), leases.get(i), SpellingsLease::new);
 			}
 		}
 		return List.copyOf(byKey.values());
 	}
 
-	private static String position(LockSpec spec) {
+	private static String positionOf(LockSpec spec) {
 		KeySpellings spellings = spec.spellings();
-		return (spellings != null && spellings.former.compareTo(spec.key()) < 0) ? spellings.former : spec.key();
+		return (spellings != null) ? spellings.position : spec.key();
 	}
 
 }

@@ -51,10 +51,7 @@ final class LockSequence {
 	LockSequence(Collection<LockSpec> specs) {
 		Assert.notEmpty(specs, "'specs' must not be empty");
 		LockLeases.checkSize(specs.size());
-		Map<String, LockSpec> byKey = new TreeMap<>();
-		specs.forEach((spec) -> byKey.merge(spec.key(), spec,
-				(first, other) -> (other.permits() < first.permits()) ? other : first));
-		this.specs = byKey.values().stream().sorted(KeySpellings.ORDER).toList();
+		this.specs = KeySpellings.inOrder(specs);
 		IntStream.range(0, this.specs.size()).forEach(this.missing::add);
 	}
 
@@ -115,7 +112,7 @@ final class LockSequence {
 				throw LockLeases.lostBeforeUse(lease.key());
 			}
 		}
-		return LockLeases.of(List.copyOf(this.held.values()));
+		return LockLeases.of(KeySpellings.join(this.specs, List.copyOf(this.held.values())));
 	}
 
 	/**
@@ -128,7 +125,8 @@ final class LockSequence {
 	private void discardStale() {
 		Set<String> stale = new HashSet<>();
 		this.held.forEach((index, lease) -> {
-			// A former spelling supplies the fencing token, so it must be granted last
+			// A separate former key supplies the fencing token, so it must be granted
+			// last
 			KeySpellings spellings = this.specs.get(index).spellings();
 			if ((lease instanceof ThreadBoundLease bound && !bound.isFresh())
 					|| (spellings != null && stale.contains(spellings.current()))) {

@@ -223,6 +223,10 @@ public final class LockSpec {
 	 * @throws InvalidLockKeyException if the key is null, blank or too long
 	 */
 	public LockSpec withKey(@Nullable String key) {
+		if (this.options.spellings != null) {
+			// They belong to the previous key
+			return withSpellings(this.key, null).withKey(key);
+		}
 		String text = checkKey(key);
 		int end = this.options.takesWholeKeys ? endOfName(text) : -1;
 		if (end < 0) {
@@ -233,24 +237,34 @@ public final class LockSpec {
 	}
 
 	/**
-	 * Mark this as one of two locks that are held for the same thing.
-	 * @param spellings their whole keys, one of which is the key of this specification
-	 * @return a specification with that mark
+	 * Return the whole keys under which earlier versions hold this lock. The store takes
+	 * them with the key.
+	 * @return the keys, sorted, and usually none
 	 * @hidden
 	 */
 	@InternalApi
-	public LockSpec asOneOf(KeySpellings spellings) {
-		return with((options) -> options.spellings = spellings);
+	public List<String> formerKeys() {
+		KeySpellings spellings = this.options.spellings;
+		return (spellings != null) ? spellings.formerKeys() : List.of();
 	}
 
 	/**
-	 * Return both spellings of the key.
-	 * @return the spellings, or null if only one is held
+	 * Return whether this lock is held only as a part of another, which users see.
+	 * @return whether its key is a former key that the store does not take with the other
 	 * @hidden
 	 */
 	@InternalApi
-	public @Nullable KeySpellings spellings() {
+	public boolean isAuxiliary() {
+		KeySpellings spellings = this.options.spellings;
+		return spellings != null && !spellings.current().equals(this.key);
+	}
+
+	@Nullable KeySpellings spellings() {
 		return this.options.spellings;
+	}
+
+	LockSpec withSpellings(String wholeKey, @Nullable KeySpellings spellings) {
+		return new LockSpec(wholeKey, with((options) -> options.spellings = spellings).options);
 	}
 
 	/**

@@ -10,7 +10,8 @@ import java.util.function.Consumer;
 import org.springframework.util.Assert;
 
 /**
- * The leases of two {@link KeySpellings} as one lease.
+ * The leases of a current key and of a {@link KeySpellings#separate separate} former key
+ * as one lease.
  */
 final class SpellingsLease extends ThreadBoundLease {
 
@@ -21,22 +22,20 @@ final class SpellingsLease extends ThreadBoundLease {
 	SpellingsLease(LockLease current, LockLease former) {
 		this.current = current;
 		this.former = former;
+		forbidPassing(current);
 		if (!isOver()) {
 			enter();
 		}
 	}
 
-	/**
-	 * Return whether a lease has a key in any of its spellings.
-	 */
-	static boolean hasKey(LockLease lease, String key) {
-		return (lease instanceof SpellingsLease both) ? hasKey(both.current, key) || hasKey(both.former, key)
-				: lease.key().equals(key);
-	}
-
 	@Override
 	public String key() {
 		return this.current.key();
+	}
+
+	@Override
+	protected boolean hasKey(String key) {
+		return hasKey(this.current, key) || hasKey(this.former, key);
 	}
 
 	@Override

@@ -90,6 +90,42 @@ public abstract class ThreadBoundLease implements LockLease {
 		return (lease instanceof ThreadBoundLease bound) ? bound.discardAsync() : lease.releaseAsync();
 	}
 
+	/**
+	 * Return whether this lease holds a key, in any of its spellings.
+	 * @param key the whole key
+	 * @return whether it is a key of this lease
+	 * @hidden
+	 */
+	@InternalApi
+	protected boolean hasKey(String key) {
+		return key().equals(key);
+	}
+
+	static boolean hasKey(LockLease lease, String key) {
+		return (lease instanceof ThreadBoundLease bound) ? bound.hasKey(key) : lease.key().equals(key);
+	}
+
+	/**
+	 * See {@link #forbidPassing(LockLease)}.
+	 * @hidden
+	 */
+	@InternalApi
+	protected void forbidPassing() {
+	}
+
+	/**
+	 * Let the next holder ask the store: this one uses a fencing token above those that
+	 * came with the lease.
+	 * @param lease the lease
+	 * @hidden
+	 */
+	@InternalApi
+	public static void forbidPassing(LockLease lease) {
+		if (lease instanceof ThreadBoundLease bound) {
+			bound.forbidPassing();
+		}
+	}
+
 	static @Nullable LockLease innermost() {
 		Chain chain = CHAIN.get();
 		return (chain != null) ? notOver(chain.innermost) : null;

@@ -6,6 +6,7 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
+import io.distributedlock.KeySpellings;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockSpec;
@@ -44,6 +45,10 @@ final class BlockingAcquisitions {
 		if (section == null) {
 			return LockedSection.of(Origin.LEASE).<@Nullable LockLease>acquire(() -> acquire(spec, required));
 		}
+		if (this.threadLeases.holdsInPart(spec)) {
+			LockSpec timed = spec.withWaitTime(Objects.requireNonNullElse(spec.waitTime(), this.settings.waitTime()));
+			return KeySpellings.acquireSeparately(timed, (part) -> acquire(part, required));
+		}
 		LockEngine engine = this.lifecycle.engine(spec);
 		CallPath path = (expires(spec) && !section.hasSeveralLocks()) ? locateCaller(section) : null;
 		LeaseHandle lease = engine.reentrancy().reenter(spec);
@@ -78,7 +83,8 @@ final class BlockingAcquisitions {
 			return LockedSection.of(Origin.LEASE).acquire(() -> acquireAll(specs, inOrder));
 		}
 		CallPath path = specs.stream().allMatch(this::expires) ? locateCaller(section) : null;
-		boolean anyNew = specs.stream().anyMatch((spec) -> this.threadLeases.find(spec.key()) == null);
+		boolean anyNew = specs.stream()
+			.anyMatch((spec) -> this.threadLeases.find(spec.key()) == null || this.threadLeases.holdsInPart(spec));
 		LockLeases leases = section.withSeveralLocks().acquire(inOrder);
 		beginLockedCode(specs, leases.asList(), anyNew);
 		if (path != null) {

@@ -142,6 +142,10 @@ final class HeldLease implements LockHold {
 	 */
 	private volatile long keptUntil;
 
+	private volatile boolean passingForbidden;
+
+	private boolean auxiliary;
+
 	/**
 	 * The lease of the next thread, to which this one was passed on.
 	 */
@@ -196,6 +200,7 @@ final class HeldLease implements LockHold {
 		this.method = waiter.spec().method();
 		this.traceId = waiter.traceId();
 		this.reentrant = waiter.spec().isReentrant();
+		this.auxiliary = waiter.spec().isAuxiliary();
 		this.thread = waiter.thread();
 		this.attached = (waiter.thread() != null) ? 1 : 0;
 		waiter.setLease(this);
@@ -538,8 +543,16 @@ final class HeldLease implements LockHold {
 	boolean isFitToPass(long now) {
 		long ttl = ttl().toNanos();
 		long enough = isToBeRenewed() ? ttl / 2 : ttl - ttl / 10;
-		return this.extension == null && this.timesPassed + 1 < LockStore.TOKENS_PER_GRANT
+		return this.extension == null && !this.passingForbidden && this.timesPassed + 1 < LockStore.TOKENS_PER_GRANT
 				&& this.validUntil - now >= enough;
+	}
+
+	boolean isAuxiliary() {
+		return this.auxiliary;
+	}
+
+	void forbidPassing() {
+		this.passingForbidden = true;
 	}
 
 	int timesPassed() {

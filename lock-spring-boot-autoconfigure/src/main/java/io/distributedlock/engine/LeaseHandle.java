@@ -82,6 +82,16 @@ final class LeaseHandle extends ThreadBoundLease {
 	}
 
 	@Override
+	protected boolean hasKey(String key) {
+		return key().equals(key) || this.lease.queueKey().formerKeys().contains(key);
+	}
+
+	@Override
+	protected void forbidPassing() {
+		this.lease.forbidPassing();
+	}
+
+	@Override
 	public String name() {
 		return this.lease.name();
 	}

@@ -391,7 +391,11 @@ final class LeaseWatch {
 	 * The same without a search through all leases.
 	 */
 	void checkOwner(QueueKey queueKey, String owner, String reason) {
-		List<LeaseRequest> question = List.of(new LeaseRequest(queueKey.key(), owner, NOT_RENEWED));
+		LeaseRequest request = this.queues.requestOf(queueKey, owner);
+		if (request == null) {
+			return;
+		}
+		List<LeaseRequest> question = List.of(request.withTtl(NOT_RENEWED));
 		StoreCalls.call(this.store, question, LockStore::renew).whenComplete((replies, failure) -> {
 			if (failure == null && replies.get(0) == RenewReply.LOST) {
 				loseOwner(queueKey, owner, reason);

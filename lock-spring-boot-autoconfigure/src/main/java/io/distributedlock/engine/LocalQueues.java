@@ -10,6 +10,7 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
+import io.distributedlock.store.LeaseRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -314,6 +315,18 @@ final class LocalQueues {
 		}
 		List<HeldLease> leases = visitAll((queue) -> queue.leaseOf(owner));
 		return leases.isEmpty() ? null : leases.get(0).queueKey();
+	}
+
+	/**
+	 * Return the request of the contender or the lease of an owner, or null.
+	 */
+	@Nullable LeaseRequest requestOf(QueueKey queueKey, String owner) {
+		Contender contender = this.contenders.find(owner);
+		if (contender != null) {
+			return contender.request();
+		}
+		HeldLease lease = visit(queueKey, (queue) -> queue.leaseOf(owner));
+		return (lease != null) ? lease.request() : null;
 	}
 
 	private <T> @Nullable T visit(QueueKey queueKey, Function<LocalQueue, @Nullable T> visitor) {

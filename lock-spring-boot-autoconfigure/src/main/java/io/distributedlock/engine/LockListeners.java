@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Calls all listeners, and logs their exceptions. Without listeners, nothing is measured.
+ * Of an auxiliary lock, listeners learn only that it was not acquired.
  */
 final class LockListeners {
 
@@ -26,8 +27,6 @@ final class LockListeners {
 	private final LockClock clock;
 
 	private final Warnings warnings;
-
-	private final SpellingReports spellings = new SpellingReports(this::tell);
 
 	LockListeners(List<LockListener> listeners, LockClock clock, Warnings warnings) {
 		this.warnings = warnings;
@@ -97,7 +96,10 @@ final class LockListeners {
 	void notAcquired(Waiter waiter, @Nullable LockException failure) {
 		if (!isEmpty()) {
 			Duration waited = since(waiter.startedAt());
-			tell(waiter, (failure instanceof LockAlreadyHeldException) ? (listener) -> listener.entered(waiter, waited)
+			if (waiter.spec().isAuxiliary()) {
+				tell((listener) -> listener.acquiring(waiter));
+			}
+			tell((failure instanceof LockAlreadyHeldException) ? (listener) -> listener.entered(waiter, waited)
 					: (listener) -> listener.notAcquired(waiter, failure, waited));
 		}
 	}
@@ -159,19 +161,13 @@ final class LockListeners {
 	}
 
 	private void tell(Waiter waiter, Consumer<LockListener> event) {
-		if (waiter.spec().spellings() != null) {
-			event.accept(this.spellings);
-		}
-		else {
+		if (!waiter.spec().isAuxiliary()) {
 			tell(event);
 		}
 	}
 
 	private void tell(HeldLease lease, Consumer<LockListener> event) {
-		if (this.spellings.has(lease)) {
-			event.accept(this.spellings);
-		}
-		else {
+		if (!lease.isAuxiliary()) {
 			tell(event);
 		}
 	}

@@ -20,6 +20,7 @@ import io.distributedlock.LockLeases;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.CompletionThreads;
+import io.distributedlock.store.FormerKeysStore;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +52,8 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	public static final int PHASE = Integer.MAX_VALUE / 4;
 
 	private final LockStore store;
+
+	private final FormerKeysStore withFormerKeys;
 
 	private final LockSettings settings;
 
@@ -97,10 +100,11 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		Assert.notNull(store, "'store' must not be null");
 		Assert.notNull(settings, "'settings' must not be null");
 		this.store = store;
+		this.withFormerKeys = new FormerKeysStore(store);
 		this.settings = settings;
 		this.clock = clock;
 		this.listeners = List.copyOf(listeners);
-		this.lifecycle = new EngineLifecycle(store, settings, this.listeners, clock, this.threadLeases,
+		this.lifecycle = new EngineLifecycle(this.withFormerKeys, settings, this.listeners, clock, this.threadLeases,
 				this.completions);
 		this.blocking = new BlockingAcquisitions(this.lifecycle, settings, clock, this.threadLeases);
 	}
@@ -254,6 +258,17 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	}
 
 	/**
+	 * Return the state of a lock in the store, also if only a former key is held.
+	 * @param key the key of the lock
+	 * @return its state
+	 * @hidden
+	 */
+	@InternalApi
+	public CompletionStage<LockState> state(String key) {
+		return this.withFormerKeys.inspect(key);
+	}
+
+	/**
 	 * Describe the callers of a lock.
 	 * @param state the state of the lock
 	 * @return its callers, or none if the template is not running
@@ -360,7 +375,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 * @return the state of the lock before, with no holder if it was free
 	 */
 	public CompletionStage<LockState> forceRelease(String key) {
-		return this.store.forceRelease(key).whenComplete((before, failure) -> {
+		return this.withFormerKeys.forceRelease(key).whenComplete((before, failure) -> {
 			LockEngine current = this.lifecycle.current();
 			String holder = (failure != null) ? null : before.holder();
 			if (holder != null && current != null) {

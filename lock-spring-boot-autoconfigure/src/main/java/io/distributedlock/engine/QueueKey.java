@@ -1,6 +1,7 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.List;
 
 import io.distributedlock.LockSpec;
 import org.jspecify.annotations.Nullable;
@@ -10,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  * options share a contender and pass a lease on to each other.
  *
  * @param key the key of the lock
+ * @param formerKeys the keys that the store takes with it
  * @param ttl the time to live of the lease, at least the shortest and at most the longest
  * hold
  * @param renew whether the lease is renewed
@@ -21,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * @param number zero, or a unique number for a caller with a queue of its own
  * @param waits whether the caller waits when the lock is busy
  */
-record QueueKey(String key, Duration ttl, boolean renew, @Nullable Duration maxHold, @Nullable Duration minHold,
-		boolean fair, int permits, int number, boolean waits) {
+record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew, @Nullable Duration maxHold,
+		@Nullable Duration minHold, boolean fair, int permits, int number, boolean waits) {
 
 	/**
 	 * Enough to let readers in by the hundred, and few enough not to delay other locks.
@@ -35,8 +37,8 @@ record QueueKey(String key, Duration ttl, boolean renew, @Nullable Duration maxH
 		Duration timeToLive = atLeast(spec.minHold(), orDefault(spec.ttl(), settings.ttl()));
 		// A lock that the store keeps after its release cannot be passed on
 		boolean fair = spec.isFair() || spec.minHold() != null;
-		return new QueueKey(spec.key(), atMost(longest, timeToLive), (renewed != null) ? renewed : settings.renew(),
-				longest, spec.minHold(), fair, spec.permits(), 0, true);
+		return new QueueKey(spec.key(), spec.formerKeys(), atMost(longest, timeToLive),
+				(renewed != null) ? renewed : settings.renew(), longest, spec.minHold(), fair, spec.permits(), 0, true);
 	}
 
 	private static @Nullable Duration longestHold(LockSpec spec, LockSettings settings) {
@@ -98,8 +100,8 @@ record QueueKey(String key, Duration ttl, boolean renew, @Nullable Duration maxH
 	 * Return the key for a caller with a queue of its own: it asks only once.
 	 */
 	QueueKey alone(int uniqueNumber) {
-		return new QueueKey(this.key, this.ttl, this.renew, this.maxHold, this.minHold, this.fair, this.permits,
-				uniqueNumber, false);
+		return new QueueKey(this.key, this.formerKeys, this.ttl, this.renew, this.maxHold, this.minHold, this.fair,
+				this.permits, uniqueNumber, false);
 	}
 
 }

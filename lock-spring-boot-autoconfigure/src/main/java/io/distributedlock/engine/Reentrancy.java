@@ -37,7 +37,7 @@ final class Reentrancy {
 	 */
 	@Nullable LeaseHandle reenter(LockSpec spec) {
 		HeldLease lease = this.threadLeases.find(spec.key());
-		if (lease == null) {
+		if (lease == null || this.threadLeases.holdsInPart(spec)) {
 			return null;
 		}
 		if (!this.leases.isHeld(lease)) {

@@ -4,6 +4,9 @@ import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
+import io.distributedlock.InternalApi;
+import org.jspecify.annotations.Nullable;
+
 /**
  * A lease that an owner asks for, renews or releases.
  *
@@ -15,13 +18,34 @@ import java.util.regex.Pattern;
  * @param ttl how long the store keeps the lock unless it is renewed or released
  * @param waited how long the owner has waited already. An owner that has waited longer
  * comes first
+ * @param formerKeys internal, and null in every request that a store gets
  * @since 0.1.0
  */
-public record LeaseRequest(String key, String owner, Duration ttl, Duration waited) {
+public record LeaseRequest(String key, String owner, Duration ttl, Duration waited,
+		@Nullable FormerKeysClaim formerKeys) {
 
 	private static final int EXCLUSIVE = 1;
 
 	private static final Pattern SHARED = Pattern.compile("[\\w.-]+@[\\w.-]+/\\d+:[\\w-]+#[^~]*~(\\d{0,9})");
+
+	/**
+	 * Create a request for a lock that may have former keys.
+	 * @hidden
+	 */
+	@InternalApi
+	public LeaseRequest {
+	}
+
+	/**
+	 * Create a request.
+	 * @param key the key of the lock
+	 * @param owner the token of the owner
+	 * @param ttl how long the store keeps the lock unless it is renewed or released
+	 * @param waited how long the owner has waited already
+	 */
+	public LeaseRequest(String key, String owner, Duration ttl, Duration waited) {
+		this(key, owner, ttl, waited, null);
+	}
 
 	/**
 	 * Create a request of an owner that has not waited yet.
@@ -31,6 +55,17 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	 */
 	public LeaseRequest(String key, String owner, Duration ttl) {
 		this(key, owner, ttl, Duration.ZERO);
+	}
+
+	/**
+	 * Return the claim of the owner to former keys.
+	 * @return the claim, or null if the lock has only one key
+	 * @hidden
+	 */
+	@InternalApi
+	@Override
+	public @Nullable FormerKeysClaim formerKeys() {
+		return this.formerKeys;
 	}
 
 	/**
@@ -81,7 +116,7 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	 * @return the request
 	 */
 	public LeaseRequest withTtl(Duration time) {
-		return new LeaseRequest(this.key, this.owner, time, this.waited);
+		return new LeaseRequest(this.key, this.owner, time, this.waited, this.formerKeys);
 	}
 
 }

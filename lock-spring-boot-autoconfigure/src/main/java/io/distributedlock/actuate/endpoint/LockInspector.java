@@ -150,7 +150,7 @@ public final class LockInspector {
 	}
 
 	private LockState state(String key) {
-		return await(() -> this.template.get().store().inspect(key));
+		return await(() -> this.template.get().state(key));
 	}
 
 	private CompletionStage<LockDescriptors.Lock> explain(LockState state, @Nullable List<String> similar) {

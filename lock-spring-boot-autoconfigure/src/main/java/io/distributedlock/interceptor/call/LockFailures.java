@@ -4,7 +4,6 @@ import java.util.List;
 import java.util.function.Supplier;
 
 import io.distributedlock.InvalidLockStoreException;
-import io.distributedlock.KeySpellings;
 import io.distributedlock.LockException;
 import io.distributedlock.LockFailure;
 import io.distributedlock.LockFailure.Outcome;
@@ -69,9 +68,8 @@ final class LockFailures {
 
 	private static LockNotAcquiredException withCurrentKey(LockNotAcquiredException busy, LockedCall call) {
 		for (LockSpec spec : call.specs()) {
-			KeySpellings spellings = spec.spellings();
-			if (spellings != null && spellings.former().equals(busy.getKey())) {
-				return busy.restate(spellings.current(), busy.getWaited());
+			if (spec.formerKeys().contains(busy.getKey())) {
+				return busy.restate(spec.key(), busy.getWaited());
 			}
 		}
 		return busy;

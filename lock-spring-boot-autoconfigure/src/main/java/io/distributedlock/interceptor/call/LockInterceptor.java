@@ -13,7 +13,6 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
-import io.distributedlock.KeySpellings;
 import io.distributedlock.LockException;
 import io.distributedlock.LockFailureHandler;
 import io.distributedlock.LockFailureListener;
@@ -287,7 +286,7 @@ public final class LockInterceptor implements MethodInterceptor {
 				return (lease != null) ? List.of(lease) : List.of();
 			}
 			LockLeases leases = section.acquire(() -> operations.acquireAll(specs));
-			return (leases != null) ? KeySpellings.join(specs, leases.asList()) : List.of();
+			return (leases != null) ? leases.asList() : List.of();
 		}
 
 		/**

@@ -15,10 +15,6 @@ import io.distributedlock.OnLost;
  */
 record LockedCall(LockedMethod method, List<LockSpec> specs, List<LockDefinition> definitions) {
 
-	LockSpec spec(String key) {
-		return this.specs.get(indexOf(key));
-	}
-
 	/**
 	 * Return the annotation that asks for a key, or the first one if the key is unknown.
 	 */

@@ -3,7 +3,6 @@ package io.distributedlock.interceptor.call;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -29,14 +28,6 @@ import org.springframework.core.MethodParameter;
  */
 @InternalApi
 public final class LockedMethod {
-
-	/**
-	 * Chooses between two locks with one key. A key that the call names itself is never
-	 * hidden as the former spelling of another.
-	 */
-	private static final Comparator<LockSpec> PREFERENCE = Comparator.comparingInt(LockSpec::permits)
-		.thenComparing(KeySpellings::isFormer)
-		.thenComparing((spec) -> spec.spellings() == null);
 
 	private final List<LockDefinition> definitions;
 
@@ -153,19 +144,14 @@ public final class LockedMethod {
 			LockDefinition definition = this.definitions.get(i);
 			for (LockSpec spec : (i == 0) ? first : definition.specs(invocation)) {
 				LockSpec other = specs.get(spec.key());
-				if (other == null || PREFERENCE.compare(spec, other) < 0) {
-					specs.put(spec.key(), spec);
+				specs.merge(spec.key(), spec, KeySpellings::merge);
+				if (other == null || spec.permits() < other.permits()) {
 					origins.put(spec.key(), definition);
 				}
 			}
 		}
 		if (this.leaseParameter != null) {
-			List<String> keys = specs.values()
-				.stream()
-				.filter((spec) -> !KeySpellings.isFormer(spec))
-				.map(LockSpec::key)
-				.toList();
-			this.leaseParameter.checkCount(keys, invocation.getMethod());
+			this.leaseParameter.checkCount(List.copyOf(specs.keySet()), invocation.getMethod());
 		}
 		return new LockedCall(this, List.copyOf(specs.values()), List.copyOf(origins.values()));
 	}

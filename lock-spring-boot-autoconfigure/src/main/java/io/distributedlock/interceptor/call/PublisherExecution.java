@@ -5,7 +5,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-import io.distributedlock.KeySpellings;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
@@ -167,7 +166,7 @@ final class PublisherExecution {
 	private static @Nullable Object proceed(SubscriptionLocks locks, MethodInvocation invocation, LockedCall call)
 			throws Throwable {
 		if (call.method().leaseParameter() != null) {
-			call.method().passLeases(invocation, KeySpellings.join(call.specs(), locks.leases()));
+			call.method().passLeases(invocation, locks.leases());
 		}
 		return ExposeInvocationInterceptor.INSTANCE.invoke(invocation);
 	}

@@ -3,6 +3,7 @@ package io.distributedlock.interceptor.call;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -42,6 +43,11 @@ final class ReactiveHold {
 	private final @Nullable LockSpec spec;
 
 	/**
+	 * The former keys of the lease, which the first subscription determines.
+	 */
+	private final List<String> formerKeys;
+
+	/**
 	 * Acquisitions of inner subscriptions, in the order of their arrival.
 	 */
 	private final Deque<Waiting> waiting = new ArrayDeque<>(0);
@@ -77,7 +83,9 @@ final class ReactiveHold {
 
 	private boolean ended;
 
-	private ReactiveHold(@Nullable ReactiveHold outer, @Nullable LockSpec spec, @Nullable RootLease root) {
+	private ReactiveHold(@Nullable ReactiveHold outer, @Nullable LockSpec spec, @Nullable RootLease root,
+			List<String> formerKeys) {
+		this.formerKeys = formerKeys;
 		this.outer = outer;
 		this.spec = spec;
 		this.root = root;
@@ -86,15 +94,19 @@ final class ReactiveHold {
 	/**
 	 * Create the hold of a scope, which has no lease yet.
 	 */
-	static ReactiveHold ofScope() {
-		return new ReactiveHold(null, null, null);
+	static ReactiveHold ofScope(LockSpec first) {
+		return new ReactiveHold(null, null, null, first.formerKeys());
 	}
 
 	/**
 	 * Create the hold of a subscription that has no outer hold of the lock.
 	 */
 	static ReactiveHold outermost(LockLease lease, LockSpec spec) {
-		return new ReactiveHold(null, spec, new RootLease(lease, spec));
+		return new ReactiveHold(null, spec, new RootLease(lease, spec), spec.formerKeys());
+	}
+
+	List<String> formerKeys() {
+		return this.formerKeys;
 	}
 
 	/**
@@ -266,7 +278,7 @@ final class ReactiveHold {
 				// In the store, others may be behind a writer that waits for this hold
 				passOn(false);
 			}
-			return new ReactiveHold(this, spec, current);
+			return new ReactiveHold(this, spec, current, this.formerKeys);
 		}
 		else {
 			innerEnded(false);

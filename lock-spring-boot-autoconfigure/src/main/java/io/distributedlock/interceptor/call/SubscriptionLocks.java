@@ -5,8 +5,10 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -51,6 +53,11 @@ final class SubscriptionLocks {
 	private final LockOperations operations;
 
 	private final LockedCall call;
+
+	/**
+	 * The locks of the call by key, with the former keys that are locks of their own.
+	 */
+	private final Map<String, LockSpec> specs = new LinkedHashMap<>(2);
 
 	/**
 	 * The holds of outer subscriptions, by the keys of the locks.
@@ -131,7 +138,11 @@ final class SubscriptionLocks {
 		List<Mono<Void>> acquisitions = new ArrayList<>();
 		List<LockSpec> missing = new ArrayList<>();
 		List<Entry> entries = new ArrayList<>();
-		for (LockSpec spec : this.call.specs()) {
+		// A scope takes its locks one by one, so acquireAllAsync does not order them
+		for (LockSpec spec : (this.scope != null) ? KeySpellings.inOrder(this.call.specs()) : this.call.specs()) {
+			parts(spec).forEach((part) -> this.specs.merge(part.key(), part, KeySpellings::merge));
+		}
+		for (LockSpec spec : this.specs.values()) {
 			ReactiveHold around = around(spec);
 			if (around != null) {
 				entries.add(new Entry(around, spec));
@@ -152,10 +163,22 @@ final class SubscriptionLocks {
 			acquisitions.add(acquire(() -> this.operations.acquireAllAsync(missing.stream().map(this::inTime).toList()),
 					LockLeases::asList));
 		}
-		if (!entries.isEmpty() && this.call.specs().size() > 1) {
+		if (!entries.isEmpty() && this.specs.size() > 1) {
 			acquisitions.add(Mono.fromRunnable(this::ensureAllHeld));
 		}
 		return acquisitions;
+	}
+
+	/**
+	 * Separate the former keys of a lock that is already held with others.
+	 */
+	private List<LockSpec> parts(LockSpec spec) {
+		ReactiveHold around = holdOf(spec);
+		if (around != null) {
+			return KeySpellings.separate(spec, around.formerKeys());
+		}
+		return (!this.outer.isEmpty() && spec.formerKeys().stream().anyMatch(this.outer::containsKey))
+				? KeySpellings.separate(spec, List.of()) : List.of(spec);
 	}
 
 	/**
@@ -210,14 +233,15 @@ final class SubscriptionLocks {
 	}
 
 	private @Nullable ReactiveHold around(LockSpec spec) {
-		ReactiveHold hold = this.outer.get(spec.key());
-		if (hold != null || this.scope == null) {
-			return hold;
-		}
-		if (this.keep) {
+		if (this.scope != null && this.keep && !this.outer.containsKey(spec.key())) {
 			this.scope.check(spec);
 		}
-		return this.scope.hold(spec.key());
+		return holdOf(spec);
+	}
+
+	private @Nullable ReactiveHold holdOf(LockSpec spec) {
+		ReactiveHold hold = this.outer.get(spec.key());
+		return (hold != null || this.scope == null) ? hold : this.scope.hold(spec);
 	}
 
 	private Mono<Void> enter(ReactiveHold around, LockSpec spec) {
@@ -256,7 +280,7 @@ final class SubscriptionLocks {
 	}
 
 	private ReactiveHold outermost(LockLease lease) {
-		return ReactiveHold.outermost(lease, this.call.spec(lease.key()));
+		return ReactiveHold.outermost(lease, Objects.requireNonNull(this.specs.get(lease.key())));
 	}
 
 	private static <T> void follow(CompletionStage<T> acquisition, MonoSink<Void> sink, Consumer<T> acquired) {
@@ -300,12 +324,12 @@ final class SubscriptionLocks {
 	 */
 	List<LockLease> leases() {
 		Map<String, ReactiveHold> byKey = byKey(Map.of());
-		List<LockLease> leases = this.call.specs()
-			.stream()
-			.map((spec) -> byKey.get(spec.key()))
-			.filter((hold) -> hold != null)
-			.map(ReactiveHold::ownLease)
-			.toList();
+		List<LockSpec> specs = this.specs.values().stream().filter((spec) -> byKey.containsKey(spec.key())).toList();
+		List<ReactiveHold> holds = specs.stream().map((spec) -> Objects.requireNonNull(byKey.get(spec.key()))).toList();
+		List<LockLease> leases = KeySpellings.join(specs, holds.stream().map(ReactiveHold::ownLease).toList());
+		if (leases.size() < holds.size()) {
+			holds.forEach((hold) -> ThreadBoundLease.forbidPassing(hold.root().lease()));
+		}
 		// After a cancellation there are none, and the method must not run
 		Assert.notEmpty(leases, "'leases' must not be empty");
 		return leases;
@@ -322,7 +346,10 @@ final class SubscriptionLocks {
 
 	private Map<String, ReactiveHold> byKey(Map<String, ReactiveHold> others) {
 		Map<String, ReactiveHold> byKey = new HashMap<>(others);
-		heldNow().forEach((hold) -> byKey.put(hold.root().lease().key(), hold));
+		for (ReactiveHold hold : heldNow()) {
+			hold.formerKeys().forEach((key) -> byKey.put(key, hold));
+			byKey.put(hold.root().lease().key(), hold);
+		}
 		return byKey;
 	}
 
@@ -341,7 +368,8 @@ final class SubscriptionLocks {
 	void onLost(Consumer<LockLostException> reaction) {
 		List<ReactiveHold> holds = heldNow();
 		for (ReactiveHold hold : holds) {
-			String key = hold.root().lease().key();
+			LockSpec spec = this.specs.get(hold.root().lease().key());
+			String key = (spec != null) ? KeySpellings.currentKey(spec) : hold.root().lease().key();
 			if (this.call.endsWhenLost(key)) {
 				hold.root().onLost(this, () -> reaction.accept(LockedCall.lost(key)));
 			}

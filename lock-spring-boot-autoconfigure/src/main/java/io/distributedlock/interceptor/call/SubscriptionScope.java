@@ -37,11 +37,11 @@ public abstract class SubscriptionScope {
 
 	/**
 	 * Return the hold of a lock by this scope.
-	 * @param key the key of the lock
+	 * @param spec the lock
 	 * @return the hold, or null if this scope has ended
 	 */
-	synchronized @Nullable ReactiveHold hold(String key) {
-		return this.ended ? null : this.holds.computeIfAbsent(key, (ignored) -> ReactiveHold.ofScope());
+	synchronized @Nullable ReactiveHold hold(LockSpec spec) {
+		return this.ended ? null : this.holds.computeIfAbsent(spec.key(), (ignored) -> ReactiveHold.ofScope(spec));
 	}
 
 	/**

@@ -109,7 +109,8 @@ public final class LockKeyExpression {
 	 * Compute the keys of a call.
 	 * @param invocation the call
 	 * @param spec the name and the settings of the lock
-	 * @return one specification per key and spelling, at least one
+	 * @return at least one specification. A key occurs twice only if it has two former
+	 * keys
 	 * @throws InvalidLockKeyException if there is no usable key
 	 */
 	public List<LockSpec> evaluate(MethodInvocation invocation, LockSpec spec) {
@@ -157,16 +158,7 @@ public final class LockKeyExpression {
 		for (int i = 0; i < Math.max(keys.size(), formerKeys.size()); i++) {
 			LockSpec current = withKey(spec, keys.get(Math.min(i, keys.size() - 1)));
 			LockSpec former = withKey(spec, formerKeys.get(Math.min(i, formerKeys.size() - 1)));
-			if (current.key().equals(former.key())) {
-				specs.add(current);
-			}
-			else {
-				// A fair lock is not passed on within the JVM. That would give the next
-				// holder a token from before the grant of the former spelling
-				KeySpellings spellings = new KeySpellings(current.key(), former.key());
-				specs.add(current.withFair(true).asOneOf(spellings));
-				specs.add(former.withFair(true).asOneOf(spellings));
-			}
+			specs.add(current.key().equals(former.key()) ? current : KeySpellings.add(current, List.of(former.key())));
 		}
 		return specs;
 	}

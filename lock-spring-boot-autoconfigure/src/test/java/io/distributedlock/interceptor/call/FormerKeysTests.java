@@ -18,7 +18,6 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
-import io.distributedlock.engine.LockActivity;
 import io.distributedlock.engine.LockAttempt;
 import io.distributedlock.engine.LockHold;
 import io.distributedlock.engine.LockListener;
@@ -26,6 +25,7 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.LockState;
 import io.distributedlock.test.TestLocks;
 import io.distributedlock.test.TestLocksAutoConfiguration;
 import org.awaitility.Awaitility;
@@ -152,8 +152,9 @@ class FormerKeysTests {
 	@Test
 	void formerKeysKeepTheirOrderAndFollowTheirCurrentOnes() {
 		this.rooms.bookAll(List.of("a|b", "ab", "A"), 7, (leases) -> {
-			assertThat(held()).containsExactly("room::A|7", "room::a|b|7", "room::a\\|b|7", "room::ab|7");
-			assertThat(leases.asList()).hasSize(3);
+			assertThat(held()).containsSubsequence("room::A|7", "room::a|b|7", "room::a\\|b|7").hasSize(4);
+			assertThat(leases.asList()).extracting(LockLease::key)
+				.containsExactly("room::A|7", "room::a|b|7", "room::ab|7");
 			assertThat(leases.get("room::a\\|b|7")).isSameAs(leases.get("room::a|b|7"));
 		}, null);
 		assertThat(held()).isEmpty();
@@ -189,11 +190,13 @@ class FormerKeysTests {
 	 * Return the held keys in the order of their grants.
 	 */
 	private List<String> held() {
-		return this.here.activity(10)
-			.holds()
+		return this.store.scan(null, 10)
+			.toCompletableFuture()
+			.join()
+			.locks()
 			.stream()
-			.sorted(Comparator.comparingLong(LockActivity.Hold::fencingToken))
-			.map(LockActivity.Hold::key)
+			.sorted(Comparator.comparingLong(LockState::fencingToken))
+			.map(LockState::key)
 			.toList();
 	}
 

@@ -654,7 +654,8 @@ class LockKeyExpressionTests {
 	private static List<String> keys(LockKeyExpression key, MethodInvocation invocation) {
 		return key.evaluate(invocation, LockSpec.of("name"))
 			.stream()
-			.map((spec) -> spec.key().substring("name::".length()))
+			.flatMap((spec) -> Stream.concat(Stream.of(spec.key()), spec.formerKeys().stream()))
+			.map((whole) -> whole.substring("name::".length()))
 			.toList();
 	}
 

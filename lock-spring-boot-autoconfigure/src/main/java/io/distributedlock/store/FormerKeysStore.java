@@ -1,0 +1,295 @@
+package io.distributedlock.store;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+
+import io.distributedlock.InternalApi;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Shows the engine one lock where the store has several keys: the current one, and those
+ * under which earlier versions hold the same lock. Requests without a
+ * {@link FormerKeysClaim} go to the store unchanged.
+ * <p>
+ * {@link #inspect} and {@link #forceRelease} get only the current key. The former keys
+ * come from the {@link FormerKeysTokens token of the holder}, or, as earlier versions
+ * name none, from the requests that this instance has lately found busy.
+ *
+ * @since 0.1.0
+ * @hidden
+ */
+@InternalApi
+public final class FormerKeysStore implements LockStore {
+
+	private static final int MAX_REMEMBERED = 256;
+
+	private static final int MAX_REMEMBERED_LENGTH = 2048;
+
+	private final LockStore store;
+
+	/**
+	 * The former keys of busy locks by their current key, the oldest first.
+	 */
+	private final Map<String, List<String>> remembered = new LinkedHashMap<>();
+
+	private volatile @Nullable StoreListener listener;
+
+	/**
+	 * Create a store.
+	 * @param store the store of the keys
+	 */
+	public FormerKeysStore(LockStore store) {
+		this.store = store;
+	}
+
+	@Override
+	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
+		FormerKeysClaim claim = request.formerKeys();
+		if (claim == null) {
+			return this.store.acquire(request, enqueue);
+		}
+		return new FormerKeysRequest(this.store, request, claim).acquire(enqueue, enqueue).thenApply((reply) -> {
+			if (reply instanceof AcquireReply.Busy) {
+				remember(request.key(), claim.keys());
+			}
+			return reply;
+		});
+	}
+
+	@Override
+	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
+		List<LeaseRequest> plain = requests.stream().filter((request) -> request.formerKeys() == null).toList();
+		if (plain.size() == requests.size()) {
+			return this.store.recheck(requests);
+		}
+		CompletionStage<List<AcquireReply>> ofPlain = plain.isEmpty() ? CompletableFuture.completedFuture(List.of())
+				: this.store.recheck(plain);
+		List<LeaseRequest> others = requests.stream().filter((request) -> request.formerKeys() != null).toList();
+		return ofPlain.thenCombine(LockStore.super.recheck(others), (plainReplies, otherReplies) -> {
+			Iterator<AcquireReply> nextPlain = plainReplies.iterator();
+			Iterator<AcquireReply> nextOther = otherReplies.iterator();
+			return requests.stream()
+				.map((request) -> ((request.formerKeys() != null) ? nextOther : nextPlain).next())
+				.toList();
+		});
+	}
+
+	@Override
+	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
+		if (requests.stream().allMatch((request) -> request.formerKeys() == null)) {
+			return this.store.renew(requests);
+		}
+		List<LeaseRequest> all = new ArrayList<>();
+		for (LeaseRequest request : requests) {
+			FormerKeysClaim claim = request.formerKeys();
+			all.addAll(
+					(claim != null) ? new FormerKeysRequest(this.store, request, claim).renewals() : List.of(request));
+		}
+		return this.store.renew(all).thenApply((replies) -> {
+			List<RenewReply> combined = new ArrayList<>(requests.size());
+			int from = 0;
+			for (LeaseRequest request : requests) {
+				FormerKeysClaim claim = request.formerKeys();
+				int to = from + 1 + ((claim != null) ? claim.keys().size() : 0);
+				combined.add((claim != null)
+						? new FormerKeysRequest(this.store, request, claim).renewed(replies.subList(from, to))
+						: replies.get(from));
+				from = to;
+			}
+			return combined;
+		});
+	}
+
+	@Override
+	public CompletionStage<Boolean> release(LeaseRequest request) {
+		FormerKeysClaim claim = request.formerKeys();
+		return (claim != null) ? new FormerKeysRequest(this.store, request, claim).release()
+				: this.store.release(request);
+	}
+
+	@Override
+	public CompletionStage<Boolean> keep(LeaseRequest request) {
+		FormerKeysClaim claim = request.formerKeys();
+		return (claim != null) ? new FormerKeysRequest(this.store, request, claim).keep() : this.store.keep(request);
+	}
+
+	@Override
+	public CompletionStage<LockState> inspect(String key) {
+		CompletionStage<LockState> current = this.store.inspect(key);
+		List<String> formerKeys = remembered(key);
+		return formerKeys.isEmpty() ? current : current.thenCombine(inspectHeld(formerKeys), FormerKeysStore::orFormer);
+	}
+
+	/**
+	 * Free the former keys, too. Their holders are read first: once the current key is
+	 * free, the next caller may take them.
+	 */
+	@Override
+	public CompletionStage<LockState> forceRelease(String key) {
+		return this.store.inspect(key).thenCompose((state) -> {
+			Stream<String> named = holders(state).flatMap((holder) -> FormerKeysTokens.namedBy(holder).stream());
+			return inspectHeld(Stream.concat(named, remembered(key).stream()).distinct().toList());
+		}).thenCompose((formers) -> {
+			CompletionStage<LockState> forced = this.store.forceRelease(key);
+			for (LockState former : formers) {
+				forced = forced.thenCombine(free(former), (before, freed) -> before);
+			}
+			return forced.thenApply((before) -> {
+				checkOwnHolders(before);
+				return orFormer(before, formers);
+			});
+		});
+	}
+
+	/**
+	 * A holder of this version releases the key itself when it learns of its loss. So the
+	 * key is released under its token, which spares the next holder.
+	 */
+	private CompletionStage<?> free(LockState former) {
+		if (!holders(former).allMatch(FormerKeysTokens::hasFormerKeys)) {
+			return this.store.forceRelease(former.key());
+		}
+		return CompletableFuture.allOf(
+				holders(former)
+					.map((holder) -> this.store.release(new LeaseRequest(former.key(), holder, former.remaining()))
+						.toCompletableFuture())
+					.toArray(CompletableFuture[]::new));
+	}
+
+	/**
+	 * Let a holder in this instance release what is left of its lock: its token may not
+	 * name all keys, and the store tells this instance only if it listens already.
+	 */
+	private void checkOwnHolders(LockState before) {
+		StoreListener own = this.listener;
+		if (own != null) {
+			holders(before).filter(FormerKeysTokens::hasFormerKeys).forEach(own::revoked);
+		}
+	}
+
+	private CompletionStage<List<LockState>> inspectHeld(List<String> keys) {
+		List<CompletableFuture<LockState>> states = keys.stream()
+			.map((key) -> this.store.inspect(key).toCompletableFuture())
+			.toList();
+		return CompletableFuture.allOf(states.toArray(CompletableFuture[]::new))
+			.thenApply((ignored) -> states.stream()
+				.map(CompletableFuture::join)
+				.filter((state) -> state.holder() != null)
+				.toList());
+	}
+
+	private static Stream<String> holders(LockState state) {
+		return Stream.concat(Stream.ofNullable(state.holder()), state.others().stream());
+	}
+
+	private static LockState orFormer(LockState current, List<LockState> heldFormers) {
+		if (current.holder() != null || heldFormers.isEmpty()) {
+			return current;
+		}
+		LockState former = heldFormers.get(0);
+		return new LockState(current.key(), former.holder(), former.heldFor(), former.remaining(),
+				former.fencingToken(), former.waiters(), former.waiting(), former.others());
+	}
+
+	private void remember(String key, List<String> formerKeys) {
+		if (key.length() + formerKeys.stream().mapToLong(String::length).sum() > MAX_REMEMBERED_LENGTH) {
+			return;
+		}
+		synchronized (this.remembered) {
+			this.remembered.remove(key);
+			this.remembered.put(key, formerKeys);
+			if (this.remembered.size() > MAX_REMEMBERED) {
+				this.remembered.remove(this.remembered.keySet().iterator().next());
+			}
+		}
+	}
+
+	private List<String> remembered(String key) {
+		synchronized (this.remembered) {
+			return this.remembered.getOrDefault(key, List.of());
+		}
+	}
+
+	@Override
+	public CompletionStage<Void> start(String instance, StoreListener listener) {
+		StoreListener translating = new TranslatingListener(listener);
+		this.listener = translating;
+		return this.store.start(instance, translating);
+	}
+
+	@Override
+	public void stop() {
+		this.listener = null;
+		this.store.stop();
+	}
+
+	@Override
+	public CompletionStage<LockPage> scan(@Nullable String cursor, int size) {
+		return this.store.scan(cursor, size);
+	}
+
+	@Override
+	public @Nullable JobRecordStore jobRecords() {
+		return this.store.jobRecords();
+	}
+
+	@Override
+	public @Nullable NoteStore notes() {
+		return this.store.notes();
+	}
+
+	@Override
+	public CompletionStage<StoreStatus> status() {
+		return this.store.status();
+	}
+
+	@Override
+	public void listen() {
+		this.store.listen();
+	}
+
+	@Override
+	public void verifyListening() {
+		this.store.verifyListening();
+	}
+
+	@Override
+	public String mode() {
+		return this.store.mode();
+	}
+
+	/**
+	 * Turns messages about former keys into messages for the owners of their locks.
+	 */
+	private record TranslatingListener(StoreListener engine) implements StoreListener {
+
+		@Override
+		public void hinted(String owner) {
+			this.engine.hinted(FormerKeysTokens.ownerOf(owner));
+		}
+
+		@Override
+		public void revoked(String owner) {
+			this.engine.revoked(FormerKeysTokens.ownerOf(owner));
+		}
+
+		@Override
+		public void checkAll() {
+			this.engine.checkAll();
+		}
+
+		@Override
+		public Duration responseTimeout() {
+			return this.engine.responseTimeout();
+		}
+
+	}
+
+}

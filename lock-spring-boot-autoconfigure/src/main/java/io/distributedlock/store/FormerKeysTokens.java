@@ -1,0 +1,89 @@
+package io.distributedlock.store;
+
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The owner tokens of a lock with former keys.
+ * <p>
+ * The token on the current key, {@code instance#17=<former keys>}, names the former keys
+ * in Base64. So any instance can free them by force, even if the holder is dead. The
+ * token on a former key adds {@code +<round>.<index>}, as a store may take one token for
+ * one lock. The mark of a shared lock stays at the end.
+ */
+final class FormerKeysTokens {
+
+	/**
+	 * A longer token would not fit into a {@link NoteText#field field of a note}.
+	 */
+	private static final int MAX_LENGTH = 280;
+
+	private static final Pattern TOKEN = Pattern.compile("([^#]*#\\d+=([\\w,-]*))(\\+\\d+\\.\\d+)?(~\\d*)?");
+
+	private FormerKeysTokens() {
+	}
+
+	/**
+	 * Return the token for the current key. It leaves out the keys that do not fit.
+	 */
+	static String naming(String owner, List<String> formerKeys) {
+		StringBuilder names = new StringBuilder("=");
+		for (String key : formerKeys) {
+			if (key.length() < MAX_LENGTH && key.chars().noneMatch((each) -> Character.isSurrogate((char) each))) {
+				String name = Base64.getUrlEncoder()
+					.withoutPadding()
+					.encodeToString(key.getBytes(StandardCharsets.UTF_8));
+				if (owner.length() + names.length() + name.length() < MAX_LENGTH) {
+					names.append((names.length() > 1) ? "," : "").append(name);
+				}
+			}
+		}
+		return append(owner, names.toString());
+	}
+
+	static String forFormerKey(String owner, int round, int index) {
+		return append(owner, "+" + round + "." + index);
+	}
+
+	private static String append(String owner, String text) {
+		int mark = owner.lastIndexOf('~');
+		return (mark < 0) ? owner + text : owner.substring(0, mark) + text + owner.substring(mark);
+	}
+
+	/**
+	 * Return the token that the engine knows for the token on any key.
+	 */
+	static String ownerOf(String token) {
+		if (token.indexOf('+') < 0) {
+			return token;
+		}
+		Matcher matcher = TOKEN.matcher(token);
+		return matcher.matches() ? matcher.group(1) + ((matcher.group(4) != null) ? matcher.group(4) : "") : token;
+	}
+
+	/**
+	 * Return whether a token belongs to a lock with former keys.
+	 */
+	static boolean hasFormerKeys(String token) {
+		return TOKEN.matcher(token).matches();
+	}
+
+	/**
+	 * Return the former keys that a token names. Another program may have written it.
+	 */
+	static List<String> namedBy(String token) {
+		Matcher matcher = TOKEN.matcher(token);
+		if (token.length() > MAX_LENGTH || !matcher.matches() || matcher.group(3) != null) {
+			return List.of();
+		}
+		return Arrays.stream(matcher.group(2).split(",", -1))
+			.filter((name) -> !name.isEmpty() && name.length() % 4 != 1)
+			.map((name) -> new String(Base64.getUrlDecoder().decode(name), StandardCharsets.UTF_8))
+			.toList();
+	}
+
+}
