@@ -3,6 +3,7 @@ package io.distributedlock.autoconfigure;
 import java.lang.reflect.Modifier;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -35,7 +36,19 @@ final class PropertyNames {
 	 * What other libraries call the time to live, at the end of a name.
 	 */
 	private static final Pattern TTL_SYNONYM = Pattern.compile(
-			"(?i)(?<=[._])(default.?)?(lease(.?time)?|lock.?at.?most.?for|expir(y|ation|e(.?after)?)|time.?to.?live)$");
+			"(?i)(?<=[._])(default.?)?(lease(.?time(out)?)?|lock.?at.?most.?for|expir(y|ation|e(.?after)?)|time.?to.?live)$");
+
+	/**
+	 * What they call the wait time.
+	 */
+	private static final Pattern WAIT_TIME_SYNONYM = Pattern
+		.compile("(?i)(?<=[._])(default.?)?((acquire|acquisition|wait|try.?lock).?time.?out|max.?wait(.?time)?)$");
+
+	/**
+	 * What means the wait time in some libraries, and the time to live in others.
+	 */
+	private static final Pattern TIMEOUT = Pattern
+		.compile("(?i)(?<=[._])(default.?)?((?<!distributed.)lock.?)?time.?out$");
 
 	private final Map<String, Class<?>> types = new TreeMap<>();
 
@@ -85,15 +98,35 @@ final class PropertyNames {
 	}
 
 	/**
+	 * Return the names that may have been meant: the nearest one, or for a plain time-out
+	 * the wait time and then the time to live.
+	 */
+	List<String> suggestions(String unknown) {
+		String written = TTL_SYNONYM.matcher(WAIT_TIME_SYNONYM.matcher(unknown).replaceFirst("waittime"))
+			.replaceFirst("ttl");
+		Matcher timeout = TIMEOUT.matcher(written);
+		if (timeout.find()) {
+			String asTtl = timeout.replaceFirst("ttl");
+			String ttl = nearest(asTtl);
+			if (ttl.endsWith(".ttl") && distance(asTtl, ttl) <= 2) {
+				return List.of(ttl.replaceFirst("ttl$", "wait-time"), ttl);
+			}
+		}
+		return List.of(nearest(written));
+	}
+
+	/**
 	 * Return the name that was most likely meant. A property in the wrong group is more
 	 * likely than many typing errors, so the same ending counts first, and then a name
 	 * that was cut short.
 	 */
-	String nearest(String unknown) {
-		String written = TTL_SYNONYM.matcher(unknown).replaceFirst("ttl");
+	private String nearest(String written) {
 		Stream<String> connection = Stream.of("host", "port", "url", "database").map("spring.data.redis."::concat);
 		Predicate<String> cutShort = (name) -> letters(name).startsWith(letters(written));
 		return Stream.concat(withIndexOf(written).flatMap((name) -> withKeysOf(written, name)), connection)
+			// A wrong 'max-hold' loses locks, so it is never a remote guess
+			.filter((name) -> !name.endsWith(".max-hold") || letters(written).contains("hold")
+					|| distance(written, name) <= 2)
 			.min(Comparator.comparing((String name) -> distance(written, name) > 2 && !cutShort.test(name))
 				.thenComparingInt((name) -> -sameEnding(written, name))
 				.thenComparing((name) -> !cutShort.test(name))

@@ -2,10 +2,12 @@ package io.distributedlock.autoconfigure;
 
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockException;
@@ -28,8 +30,9 @@ import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /**
- * Warns about properties that are meant for locks but have no effect, and about durations
- * without a unit. The first warning leaves out the value, which may be a password.
+ * Warns about properties that are meant for locks but have no effect, and about values
+ * that are easily misread. The first warning leaves out the value, which may be a
+ * password.
  */
 final class PropertyWarnings {
 
@@ -39,6 +42,11 @@ final class PropertyWarnings {
 
 	private static final ConfigurationPropertyName RELEASE_AFTER_COMPLETION = ConfigurationPropertyName
 		.of(PropertyValues.PREFIX + ".transaction.release-after-completion");
+
+	private static final ConfigurationPropertyName KEY_PREFIX = ConfigurationPropertyName
+		.of(PropertyValues.PREFIX + ".key-prefix");
+
+	private static final Pattern QUOTED = Pattern.compile("[\"'`\\p{Pi}\\p{Pf}]");
 
 	private final PropertyNames names = new PropertyNames();
 
@@ -74,6 +82,12 @@ final class PropertyWarnings {
 					values.checkUnit("The property '%s'".formatted(name),
 							environment.resolvePlaceholders(property.getValue().toString()).strip());
 				}
+				if (name.equals(KEY_PREFIX) && QUOTED.matcher(result.toString()).find()) {
+					values.add("The property '%s'".formatted(name),
+							("the quotes in %s are part of the prefix, so these locks do not exclude instances whose prefix has none. "
+									+ "Only YAML removes quotes. Leave them out, and restart all instances together.")
+								.formatted(LockException.printable(result.toString())));
+				}
 				if (Boolean.FALSE.equals(result) && name.equals(RELEASE_AFTER_COMPLETION)) {
 					values.add("The property '%s'".formatted(name),
 							"'false' is ignored, as a release before the commit loses updates. Remove it. "
@@ -93,14 +107,22 @@ final class PropertyWarnings {
 		}
 		for (String written : enumerable.getPropertyNames()) {
 			if (isForLocks(written) && !isKnown(written, source)) {
-				String nearest = this.names.nearest(written);
-				if (source instanceof SystemEnvironmentPropertySource) {
-					nearest = nearest.replaceAll("[-\\]]", "").replaceAll("[.\\[]", "_").toUpperCase(Locale.ROOT);
-				}
-				logger.warn("Unknown property '%s' has no effect. Did you mean '%s'? It is set in: %s"
-					.formatted(LockException.printable(written), LockException.printable(nearest), source.getName()));
+				logger.warn("Unknown property '%s' has no effect. Did you mean %s? It is set in: %s"
+					.formatted(LockException.printable(written), suggest(written, source), source.getName()));
 			}
 		}
+	}
+
+	private String suggest(String written, PropertySource<?> source) {
+		List<String> meant = this.names.suggestions(written)
+			.stream()
+			.map((name) -> (source instanceof SystemEnvironmentPropertySource)
+					? name.replaceAll("[-\\]]", "").replaceAll("[.\\[]", "_").toUpperCase(Locale.ROOT) : name)
+			.map(LockException::printable)
+			.toList();
+		return (meant.size() == 1) ? "'%s'".formatted(meant.get(0))
+				: "'%s' (how long a caller waits for a busy lock) or '%s' (how long a lock outlives a crashed holder)"
+					.formatted(meant.get(0), meant.get(1));
 	}
 
 	/**

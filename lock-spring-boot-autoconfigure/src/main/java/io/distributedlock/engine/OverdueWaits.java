@@ -1,5 +1,6 @@
 package io.distributedlock.engine;
 
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.List;
 
@@ -282,10 +283,21 @@ final class OverdueWaits {
 		}
 		return new LockStoreUnavailableException(
 				"Lock '%s' was not acquired: the store gave no usable reply within %d ms%s. ".formatted(waiter.key(),
-						waited, (cause != null) ? " (" + cause.getMessage() + ")" : "")
-						+ "Check that it is reachable and not overloaded. "
-						+ "If it is only slow, raise 'distributed-lock.response-timeout'.",
+						waited, (cause != null) ? " (" + cause.getMessage() + ")" : "") + advice(cause),
 				cause);
+	}
+
+	private static String advice(@Nullable Throwable cause) {
+		for (Throwable each = cause; each != null; each = each.getCause()) {
+			// A quorum names the failures of its nodes only in its message
+			if (each instanceof UnknownHostException
+					|| String.valueOf(each.getMessage()).contains("Connection refused")) {
+				return "No store accepts connections at that address: start it, or correct the address. "
+						+ "A test needs no store if it has @AutoConfigureTestLocks (io.distributedlock.test).";
+			}
+		}
+		return "Check that it is reachable and not overloaded. "
+				+ "If it is only slow, raise 'distributed-lock.response-timeout'.";
 	}
 
 }

@@ -40,6 +40,11 @@ class PropertyWarningsTests {
 			distributed-lock.lease-time, distributed-lock.ttl
 			distributed-lock.locks.stock.lockAtMostFor, distributed-lock.locks.stock.ttl
 			DISTRIBUTEDLOCK_EXPIRE_AFTER, DISTRIBUTEDLOCK_TTL
+			distributed-lock.acquire-timeout, distributed-lock.wait-time
+			distributed-lock.max-wait, distributed-lock.wait-time
+			distributed-lock.lease-timeout, distributed-lock.ttl
+			distributed-lock.respons-timeout, distributed-lock.response-timeout
+			distributed-lock.max-hld, distributed-lock.max-hold
 			distributed-lock.prefix, distributed-lock.key-prefix
 			distributed-lock.redis.host, spring.data.redis.host
 			distributed-lock.locks.stock.tll, distributed-lock.locks.stock.ttl
@@ -73,6 +78,40 @@ class PropertyWarningsTests {
 		assertThat(Binder.get(this.environment).bind("distributed-lock", DistributedLockProperties.class).isBound())
 			.isTrue();
 		assertThat(output).doesNotContain("Unknown property");
+	}
+
+	@ParameterizedTest
+	@CsvSource(
+			textBlock = """
+					distributed-lock.timeout, distributed-lock.wait-time, distributed-lock.ttl
+					distributed-lock.lockTimeout, distributed-lock.wait-time, distributed-lock.ttl
+					distributed-lock.default-timeout, distributed-lock.wait-time, distributed-lock.ttl
+					distributed-lock.locks.stock.timeout, distributed-lock.locks.stock.wait-time, distributed-lock.locks.stock.ttl
+					DISTRIBUTED_LOCK_TIMEOUT, DISTRIBUTEDLOCK_WAITTIME, DISTRIBUTEDLOCK_TTL
+					""")
+	void explainsBothMeaningsOfATimeout(String written, String waitTime, String ttl, CapturedOutput output) {
+		set(written, "10s");
+		PropertyWarnings.report(this.environment);
+		assertThat(output).contains("'" + waitTime + "' (how long a caller waits", "'" + ttl + "' (how long a lock");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "max-time", "max-age", "period", "redis.timeout" })
+	void neverGuessesTheLongestHold(String written, CapturedOutput output) {
+		set("distributed-lock." + written, "10s");
+		PropertyWarnings.report(this.environment);
+		assertThat(output).contains("Did you mean").doesNotContain("max-hold");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "\"shop:\"", "'shop:'", "\u201cshop:\u201d" })
+	void warnsOfQuotesInTheKeyPrefix(String prefix, CapturedOutput output) {
+		set("distributed-lock.key-prefix", "shop:");
+		PropertyWarnings.report(this.environment);
+		assertThat(output).doesNotContain("quotes");
+		MockEnvironment quoted = new MockEnvironment().withProperty("distributed-lock.keyPrefix", prefix);
+		PropertyWarnings.report(quoted);
+		assertThat(output).containsOnlyOnce("are part of the prefix");
 	}
 
 	@Test

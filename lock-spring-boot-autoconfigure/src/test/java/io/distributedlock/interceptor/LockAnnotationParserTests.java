@@ -193,9 +193,11 @@ class LockAnnotationParserTests {
 						"Its key '#md5(1)' calls the function #md5(1), but there are no functions.",
 						"Call a method of an argument, or of a bean as in @bean.method()."),
 				Arguments.of(BareWordKey.class, "Its key 'orders' uses 'orders', which is not a property of #root.",
-						"Write '#orders' for a parameter, or ''orders'' in single quotes for a text."),
+						"For one lock for all calls, write name = \"orders\" and leave out the key. "
+								+ "For one lock per value, write a parameter with '#', as in key = \"#id\"."),
 				Arguments.of(ProjectedCallKey.class, "Its key '![id]' uses 'id', which is not a property of #root.",
-						"Write '#id' for a parameter, or ''id'' in single quotes for a text."),
+						"Put a text into single quotes, as in key = \"'id:' + #id\". "
+								+ "For one lock per value, write a parameter with '#', as in key = \"#id\"."),
 				Arguments.of(NoParameterKey.class, "Its key '#p0' uses '#p0', which is not a parameter of the method.",
 						"Use one of #root."),
 				Arguments.of(PrivateMethod.class,
@@ -349,7 +351,7 @@ class LockAnnotationParserTests {
 	void configurationOverridesTheAnnotation() {
 		this.overrides = Map.of("orders",
 				new LockOverride(true, Duration.ofSeconds(1), Duration.ofSeconds(2), true, Duration.ofSeconds(9),
-						Duration.ofSeconds(4), false, 7, OnContention.SKIP, OnStoreFailure.SKIP, OnLost.NOTIFY));
+						Duration.ofSeconds(4), false, 7, OnContention.SKIP, OnStoreFailure.SKIP, OnLost.NOTIFY, 0));
 		LockedMethod locked = locked(EverythingSet.class);
 		assertThat(Calls.specsOf(locked).get(0)).isEqualTo(LockSpec.of("orders")
 			.withTtl(Duration.ofSeconds(1))
@@ -358,6 +360,7 @@ class LockAnnotationParserTests {
 			.withMaxHold(Duration.ofSeconds(9))
 			.withMinHold(Duration.ofSeconds(4))
 			.withPermits(7)
+			.withMaxWaiters(0)
 			.withReentrant(false));
 		assertThat(locked.definitions().get(0))
 			.extracting(LockDefinition::onContention, LockDefinition::fallback, LockDefinition::onStoreFailure)
@@ -377,6 +380,7 @@ class LockAnnotationParserTests {
 			.withMinHold(Duration.ofSeconds(10))
 			.withFair(true)
 			.withPermits(3)
+			.withMaxWaiters(6)
 			.withReentrant(false)
 			.withOnLost(OnLost.INTERRUPT));
 		assertThat(locked.definitions().get(0))
@@ -475,6 +479,14 @@ class LockAnnotationParserTests {
 		this.overrides = Map.of();
 		this.properties = Map.of("supplier.permits", "3");
 		assertThatDefinitionIsRefused(ConfiguredPermits.class).withMessageContaining("It has 3 permits");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "-1", "ten", "2147483648" })
+	void wrongLimitOfWaitersIsRefused(String limit) {
+		this.properties = Map.of("waiters", limit);
+		assertThatDefinitionIsRefused(ConfiguredWaiters.class)
+			.withMessageContainingAll("Its maxWaiters must be a number from 0", limit);
 	}
 
 	@Test
@@ -1025,7 +1037,7 @@ class LockAnnotationParserTests {
 	static class EverythingSet {
 
 		@DistributedLock(name = "orders", ttl = "20s", waitTime = "30s", renew = "false", maxHold = "40s",
-				minHold = "10s", fair = true, permits = "3", reentrant = false,
+				minHold = "10s", fair = true, permits = "3", maxWaiters = "6", reentrant = false,
 				onStoreFailure = OnStoreFailure.PROCEED_UNLOCKED, onLost = OnLost.INTERRUPT)
 		void run() {
 		}
@@ -1051,6 +1063,14 @@ class LockAnnotationParserTests {
 	static class ConfiguredPermits {
 
 		@DistributedLock(name = "supplier", permits = "${supplier.permits:1}")
+		void run() {
+		}
+
+	}
+
+	static class ConfiguredWaiters {
+
+		@DistributedLock(name = "coupon", maxWaiters = "${waiters}")
 		void run() {
 		}
 

@@ -68,6 +68,8 @@ public final class KeyCheck {
 	private static final Pattern DIFFERENT_EACH_TIME = Pattern
 		.compile("T\\(.*\\)\\.(randomUUID|random|nanoTime|currentTimeMillis|identityHashCode)\\(.*");
 
+	private static final Pattern NAME = Pattern.compile("[\\w.-]+");
+
 	private static final Members MEMBERS = new Members();
 
 	private final String location;
@@ -340,9 +342,19 @@ public final class KeyCheck {
 
 	private void checkPropertyOfCall(String name) {
 		if (!LockExpressionRoot.PROPERTIES.contains(name)) {
-			throw invalid("uses '%s', which is not a property of #root".formatted(name),
-					"Write '#%1$s' for a parameter, or ''%1$s'' in single quotes for a text.".formatted(name));
+			throw invalid("uses '%s', which is not a property of #root".formatted(name), adviceForBareWord(name));
 		}
+	}
+
+	private String adviceForBareWord(String word) {
+		if (this.variables.positionOf(word) != null) {
+			return "Write #%s for the parameter.".formatted(word);
+		}
+		String parameters = "For one lock per value, write a parameter with '#', as in key = \"#id\".";
+		return NAME.matcher(this.text.strip()).matches()
+				? "For one lock for all calls, write name = \"%s\" and leave out the key. %s"
+					.formatted(this.text.strip(), parameters)
+				: "Put a text into single quotes, as in key = \"'%s:' + #id\". %s".formatted(word, parameters);
 	}
 
 	/**

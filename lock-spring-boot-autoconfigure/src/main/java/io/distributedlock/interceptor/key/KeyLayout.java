@@ -1,6 +1,7 @@
 package io.distributedlock.interceptor.key;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +42,8 @@ public final class KeyLayout {
 
 	private boolean joinsConstant;
 
+	private boolean separatesInBranches;
+
 	/**
 	 * Create an empty layout.
 	 * @param constants returns the text of a node that reads a constant, or else null
@@ -69,7 +72,7 @@ public final class KeyLayout {
 	 * Return whether earlier versions accept the expression, and so may hold its keys.
 	 */
 	boolean hasFormerSpelling() {
-		return !this.joinsConstant;
+		return !this.joinsConstant && !this.separatesInBranches;
 	}
 
 	/**
@@ -152,6 +155,9 @@ public final class KeyLayout {
 			}
 			else if (!isConstant(part)) {
 				if (before != null) {
+					if (between.isEmpty() && parts.stream().skip(i + 1L).allMatch(KeyLayout::isConstant)) {
+						between.append(separatorInBranches(part));
+					}
 					checkSeparated(before, between, part);
 					this.parts.put(before, between.toString());
 				}
@@ -159,6 +165,42 @@ public final class KeyLayout {
 				between.setLength(0);
 			}
 		}
+	}
+
+	/**
+	 * Return the character with which every branch of a condition begins unless it is
+	 * empty, as in {@code #b == null ? '' : ':' + #b}. Only the last value of a key may
+	 * be optional: if another followed, the key would not show which of them is missing.
+	 * @return the character, or an empty text if there is none
+	 */
+	private String separatorInBranches(SpelNode node) {
+		Set<String> beginnings = new HashSet<>();
+		if (!(node instanceof Ternary) || !addBeginnings(node, true, beginnings) || beginnings.size() != 1) {
+			return "";
+		}
+		this.separatesInBranches = true;
+		return beginnings.iterator().next();
+	}
+
+	/**
+	 * Collect the first character of each text that an expression can yield.
+	 * @return false if one of them depends on the call
+	 */
+	private boolean addBeginnings(SpelNode node, boolean mayBeEmpty, Set<String> beginnings) {
+		if (node instanceof Ternary) {
+			return addBeginnings(node.getChild(1), mayBeEmpty, beginnings)
+					&& addBeginnings(node.getChild(2), mayBeEmpty, beginnings);
+		}
+		if (isConcatenation(node)) {
+			return addBeginnings(node.getChild(0), false, beginnings);
+		}
+		String text = (node instanceof StringLiteral literal) ? String.valueOf(literal.getLiteralValue().getValue())
+				: this.constants.apply(node);
+		if (text == null || text.isEmpty()) {
+			return text != null && mayBeEmpty;
+		}
+		beginnings.add(text.substring(0, 1));
+		return true;
 	}
 
 	private static boolean isValue(List<SpelNode> parts, int index) {
