@@ -222,7 +222,8 @@ function show(state) {
   rows.forEach((row, key) => held.has(key) || row.leave());
   state.locks.forEach((locked) => rowOf(locked.lock.key).show(locked, now));
   byId('more').hidden = !state.more;
-  showTotals(state.totals);
+  // The leader's lock and the job's lock have no row, so they must not be counted below the table
+  showTotals({ ...state.totals, held: state.locks.filter((row) => row.here).length });
   showJobs();
   showWhetherEmpty();
   summarize(state);
