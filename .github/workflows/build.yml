@@ -36,20 +36,21 @@ jobs:
           distribution: temurin
           java-version: ${{ matrix.java }}
           cache: maven
-      - name: Install a browser, unless there is one
+      - name: Verify without optional programs
+        if: ${{ !matrix.options }}
+        run: .ci/bare mvn -B -ntp verify
+      - name: Install the programs that the long tests need
+        if: matrix.options
         run: |
-          if ! command -v chromedriver > /dev/null; then
-            sudo apt-get update
-            sudo apt-get install -y --no-install-recommends chromium chromium-driver
-          fi
-          chromedriver --version
-      - name: Install a later Redis, on which the contract tests run, too
-        run: sudo apt-get update && sudo apt-get install -y redis-server
-      - name: Verify
+          sudo apt-get update
+          sudo apt-get install -y --no-install-recommends redis-server postgresql mariadb-server prometheus lua5.4
+          command -v chromedriver || sudo apt-get install -y --no-install-recommends chromium chromium-driver
+      - name: Verify with all tests
+        if: matrix.options
         run: mvn -B -ntp verify ${{ matrix.options }}
       - name: Test upgrades from earlier versions
-        if: matrix.java == 17
-        run: .ci/upgrades
+        if: matrix.options
+        run: .ci/upgrades && .ci/released-tests
       - name: Test with the other versions of Spring Boot
         if: matrix.options
         run: |

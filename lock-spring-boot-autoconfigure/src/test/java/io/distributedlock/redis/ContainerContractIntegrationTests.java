@@ -6,12 +6,14 @@ import io.distributedlock.store.LockStore;
 import io.distributedlock.testsupport.DockerRedis;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.testcontainers.junit.jupiter.Container;
 import org.testcontainers.junit.jupiter.Testcontainers;
 
 /**
  * The contract holds on the latest versions of Redis and Valkey. Skipped without Docker.
  */
+@Tag("full")
 @Testcontainers(disabledWithoutDocker = true)
 class ContainerContractIntegrationTests {
 

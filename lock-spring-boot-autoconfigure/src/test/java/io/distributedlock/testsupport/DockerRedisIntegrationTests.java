@@ -1,5 +1,6 @@
 package io.distributedlock.testsupport;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.testcontainers.junit.jupiter.Container;
 import org.testcontainers.junit.jupiter.Testcontainers;
@@ -9,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests for {@link DockerRedis}.
  */
+@Tag("full")
 @Testcontainers(disabledWithoutDocker = true)
 class DockerRedisIntegrationTests {
 

@@ -142,6 +142,21 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@Test
+	void deadlockEndsWithItsCycle() {
+		String outcome = send(HttpMethod.POST, "/transfers/deadlock").getBody();
+		assertThat(JsonPath.<List<?>>read(outcome, "$.cycle")).hasSize(2);
+		assertThat(outcome).contains("account::A", "account::B");
+	}
+
+	@Test
+	void jobThatIsRunByHandAppearsInTheEndpoint() {
+		assertThat(send(HttpMethod.POST, "/jobs/stock-check").getStatusCode().value()).isEqualTo(204);
+		String jobs = send(HttpMethod.GET, "/actuator/locks?scope=jobs").getBody();
+		assertThat(JsonPath.<List<String>>read(jobs, "$.jobs[?(@.name == 'stock-check')].outcome"))
+			.containsExactly("succeeded");
+	}
+
+	@Test
 	void openPagesDoNotDelayTheShutdown(CapturedOutput output) {
 		ConfigurableApplicationContext application = SpringApplication.run(SampleApplication.class, "--server.port=0",
 				"--distributed-lock.store=memory", "--spring.data.redis.port=1", "--spring.jmx.enabled=false");

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
@@ -33,6 +34,7 @@ import static org.awaitility.Awaitility.await;
  */
 @EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled",
 		disabledReason = "There is no Chromium or Chrome with its chromedriver on the PATH")
+@Tag("full")
 @Timeout(180)
 class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 
@@ -180,6 +182,15 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@Test
+	void countsTheLocksInTheTableOnly() {
+		await().until(() -> text("leader"), (leader) -> leader.contains("this instance"));
+		hold("first");
+		hold("second");
+		await().until(this::keys, List.of("first", "second")::equals);
+		await().until(() -> browser.findElement(By.cssSelector("#totals dd")).getText(), "2"::equals);
+	}
+
+	@Test
 	void showsWaiters() {
 		LockLease lease = hold("busy");
 		var waiting = this.locks.acquireAsync(LockSpec.of("busy").withWaitTime(Duration.ofMinutes(1)));
@@ -252,7 +263,7 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(ints = { 320, 768, 970, 1600 })
+	@ValueSource(ints = { 320, 375, 768, 970, 1600 })
 	void fitsOnEachScreenAndIsATableThere(int width) {
 		LockLease lease = hold("long-".repeat(50));
 		browser.executeCdpCommand("Emulation.setDeviceMetricsOverride",
@@ -262,6 +273,9 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 				return [...document.querySelectorAll('.card :not(thead *)')].filter(each => each.checkVisibility()
 					&& each.getBoundingClientRect().right > each.closest('.card').getBoundingClientRect().right)
 					.map(each => each.outerHTML)""")).isEmpty();
+		assertThat((List<?>) browser.executeScript("""
+				return [...document.querySelectorAll('#locks td')].filter(each => each.scrollWidth > each.clientWidth)
+					.map(each => each.outerHTML)""")).as("cells that overflow").isEmpty();
 		assertThat(browser
 			.executeScript("return document.documentElement.scrollWidth - document.documentElement.clientWidth"))
 			.isEqualTo(0L);
