@@ -12,7 +12,7 @@
 	<artifactId>recipes</artifactId>
 
 	<name>Lock Recipes</name>
-	<description>The code of docs/recipes.md and docs/migration.md, compiled and run with JPA and beside other lock libraries; not released</description>
+	<description>The code of docs/getting-started.md, docs/recipes.md and docs/migration.md, compiled and run with JPA and beside other lock libraries; not released</description>
 
 	<properties>
 		<maven.deploy.skip>true</maven.deploy.skip>
@@ -26,6 +26,11 @@
 			<artifactId>lock-spring-boot-starter</artifactId>
 		</dependency>
 
+		<dependency>
+			<groupId>org.springframework.boot</groupId>
+			<artifactId>spring-boot-starter-actuator</artifactId>
+			<scope>test</scope>
+		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
 			<artifactId>spring-boot-starter-cache</artifactId>

@@ -15,7 +15,8 @@ public final class RecipesDocument {
 
 	public static String read() {
 		try {
-			return Files.readString(Path.of("../recipes.md")) + Files.readString(Path.of("../migration.md"));
+			return Files.readString(Path.of("../recipes.md")) + Files.readString(Path.of("../migration.md"))
+					+ Files.readString(Path.of("../getting-started.md"));
 		}
 		catch (IOException ex) {
 			throw new UncheckedIOException(ex);
