@@ -1,6 +1,7 @@
 package io.distributedlock.memory;
 
 import io.distributedlock.contract.AbstractDeadlockContract;
+import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
@@ -93,6 +94,16 @@ class MemoryContractTests {
 
 	@Nested
 	class Deadlocks extends AbstractDeadlockContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	class FormerKeys extends AbstractFormerKeysContract {
 
 		@Override
 		protected LockStore createStore() {

@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import io.distributedlock.contract.AbstractDeadlockContract;
 import io.distributedlock.contract.AbstractForeignContentContract;
+import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
@@ -120,6 +121,17 @@ class ClusterContractIntegrationTests {
 	@Nested
 	@Tag("full")
 	class Deadlocks extends AbstractDeadlockContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	@Tag("full")
+	class FormerKeys extends AbstractFormerKeysContract {
 
 		@Override
 		protected LockStore createStore() {

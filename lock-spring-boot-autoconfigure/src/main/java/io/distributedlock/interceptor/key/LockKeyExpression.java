@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.InvalidLockDefinitionException;
@@ -114,6 +115,22 @@ public final class LockKeyExpression {
 	 * @throws InvalidLockKeyException if there is no usable key
 	 */
 	public List<LockSpec> evaluate(MethodInvocation invocation, LockSpec spec) {
+		String plain = (this.argument != null) ? plainText(invocation.getArguments()[this.argument]) : null;
+		return (plain != null) ? List.of(withKey(spec, plain)) : evaluateInFull(invocation, spec);
+	}
+
+	/**
+	 * Return the text of the most common keys, which need no check and have one spelling.
+	 * @return the text, or null for any other value
+	 */
+	private static @Nullable String plainText(@Nullable Object value) {
+		if (value instanceof String text) {
+			return text.isBlank() ? null : text;
+		}
+		return (value instanceof Long || value instanceof Integer || value instanceof UUID) ? value.toString() : null;
+	}
+
+	private List<LockSpec> evaluateInFull(MethodInvocation invocation, LockSpec spec) {
 		try {
 			KeyEvaluation evaluation = evaluation(false);
 			Object value = valueOf(invocation, evaluation);

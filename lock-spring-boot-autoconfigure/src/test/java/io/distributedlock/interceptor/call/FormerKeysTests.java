@@ -1,5 +1,6 @@
 package io.distributedlock.interceptor.call;
 
+import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -32,6 +33,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
@@ -161,6 +163,103 @@ class FormerKeysTests {
 	}
 
 	@Test
+	void leaseIsPassedOnWithoutTheStore() {
+		// A slow holder does not pass its lease on
+		Awaitility.await().pollDelay(Duration.ZERO).until(() -> {
+			List<CompletableFuture<Long>> next = new ArrayList<>();
+			long first = this.rooms.pair("a-b", "7", (lease) -> {
+				next.add(this.rooms.pairLater("a-b", "7", Mono.empty(), null).toFuture());
+				return lease.fencingToken();
+			}, null);
+			return next.get(0).join() == first + 1;
+		});
+	}
+
+	@Test
+	void innerCallAddsItsOwnFormerKey() {
+		List<CompletableFuture<Long>> next = new ArrayList<>();
+		long inner = this.rooms.pair("a-b", "c-7", (outer) -> {
+			next.add(this.rooms.pairLater("a-b", "c-7", Mono.empty(), null).toFuture());
+			long old = this.there.execute(LockSpec.of("room::a\\-b\\-c-7"), LockLease::fencingToken);
+			long token = this.rooms.pair("a-b-c", "7", (lease) -> {
+				assertThat(held()).containsOnly("room::a-b-c-7", "room::a\\-b-c-7", "room::a\\-b\\-c-7");
+				return lease.fencingToken();
+			}, null);
+			assertThat(token).isGreaterThan(old);
+			assertThat(held()).hasSize(2);
+			return token;
+		}, null);
+		assertThat(next.get(0).join()).isGreaterThan(inner);
+		assertThat(this.events).noneMatch((event) -> event.contains("\\"));
+	}
+
+	@Test
+	void innerCallFindsItsOwnFormerKeyBusy() {
+		try (LockLease old = this.there.acquire(LockSpec.of(FORMER));
+				LockLease outer = this.here.acquire(LockSpec.of(CURRENT))) {
+			assertThatExceptionOfType(LockNotAcquiredException.class)
+				.isThrownBy(() -> this.rooms.book("a-b", 7, LockLease::key, null))
+				.satisfies((busy) -> assertThat(busy.getKey()).isEqualTo(CURRENT));
+			assertThat(outer.release()).isEqualTo(ReleaseOutcome.RELEASED);
+		}
+	}
+
+	@Test
+	void codeThatBuildsTheFormerKeyEntersTheLockAgain() {
+		LockSpec former = LockSpec.of(FORMER).withWaitTime(Duration.ZERO);
+		assertThat(this.rooms.<Boolean>book("a-b", 7, (lease) -> this.here.execute(former, LockLease::isHeld), null))
+			.isTrue();
+		List<String> inside = this.here.execute(former, (outer) -> this.rooms.book("a-b", 7, (lease) -> held(), null));
+		assertThat(inside).containsOnly(CURRENT, FORMER);
+		assertThat(held()).isEmpty();
+	}
+
+	@Test
+	void innerSubscriptionAddsItsOwnFormerKey() {
+		List<String> inside = new ArrayList<>();
+		Mono<Long> inner = this.rooms.pairLater("a-b-c", "7", Mono.fromRunnable(() -> inside.addAll(held())), null);
+		this.rooms.pairLater("a-b", "c-7", inner, null).block();
+		assertThat(inside).containsOnly("room::a-b-c-7", "room::a\\-b-c-7", "room::a\\-b\\-c-7");
+		Awaitility.await().until(() -> held().isEmpty());
+	}
+
+	@Test
+	void equalElementsAreOneLockWithAllTheirFormerKeys() {
+		this.rooms.price(List.of(new BigDecimal("1.0"), new BigDecimal("1.00")), (leases) -> {
+			assertThat(leases.asList()).extracting(LockLease::key).containsExactly("price::1");
+			assertThat(held()).containsExactly("price::1", "price::1.0", "price::1.00");
+		}, null);
+		assertThat(held()).isEmpty();
+	}
+
+	/**
+	 * Versions that hold both spellings take {@code a-b-7}, {@code aB-7} and then
+	 * {@code a\-b-7}. Earlier ones take the last two.
+	 */
+	@ParameterizedTest
+	@CsvSource({ "room::a-b-7, room::aB-7", "room::aB-7, room::a\\-b-7" })
+	void collectionHoldsNoKeyThatAnEarlierVersionTakesAfterTheBusyOne(String first, String second) {
+		LockLease old = this.there.acquire(LockSpec.of(first));
+		CompletableFuture<List<String>> call = CompletableFuture
+			.supplyAsync(() -> this.rooms.bookDays(List.of("aB", "a-b"), 7, null));
+		Awaitility.await().until(() -> this.store.inspect(first).toCompletableFuture().join().waiting() == 1);
+		this.there.acquire(LockSpec.of(second).withWaitTime(Duration.ofSeconds(10))).release();
+		old.release();
+		assertThat(call.join()).containsExactly(CURRENT, "room::aB-7");
+		assertThat(held()).isEmpty();
+	}
+
+	@Test
+	void forcedReleaseFreesAFormerKeyThatIsTooLongForTheOwnerToken() {
+		String day = "a-" + "b".repeat(3000);
+		this.rooms.book(day, 7, (lease) -> {
+			this.here.forceRelease(lease.key()).toCompletableFuture().join();
+			Awaitility.await().atMost(Duration.ofSeconds(8)).until(() -> held().isEmpty());
+			return lease;
+		}, null);
+	}
+
+	@Test
 	void subscriptionsShareTheirPermitsWithEarlierVersions() {
 		LockSpec permit = LockSpec.of(FORMER).withPermits(2);
 		LockLease first = this.there.acquireAsync(permit).join();
@@ -217,6 +316,26 @@ class FormerKeysTests {
 
 		@DistributedLock(name = "room", key = "#days.![#this + '|' + #room]", waitTime = "1m")
 		void bookAll(List<String> days, int room, Consumer<LockLeases> body, LockLeases leases) {
+			body.accept(leases);
+		}
+
+		@DistributedLock(name = "room", key = "#days.![#this + '-' + #room]", waitTime = "1m")
+		List<String> bookDays(List<String> days, int room, LockLeases leases) {
+			return leases.asList().stream().map(LockLease::key).toList();
+		}
+
+		@DistributedLock(name = "room", key = "#first + '-' + #second", waitTime = "20s")
+		long pair(String first, String second, Function<LockLease, Long> body, LockLease lease) {
+			return body.apply(lease);
+		}
+
+		@DistributedLock(name = "room", key = "#first + '-' + #second", waitTime = "20s")
+		Mono<Long> pairLater(String first, String second, Mono<?> body, LockLease lease) {
+			return body.then(Mono.fromSupplier(lease::fencingToken));
+		}
+
+		@DistributedLock(name = "price", key = "#amounts", waitTime = "0")
+		void price(List<BigDecimal> amounts, Consumer<LockLeases> body, LockLeases leases) {
 			body.accept(leases);
 		}
 

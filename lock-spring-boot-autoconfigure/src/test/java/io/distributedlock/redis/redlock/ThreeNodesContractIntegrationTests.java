@@ -7,6 +7,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.contract.AbstractDeadlockContract;
 import io.distributedlock.contract.AbstractForeignContentContract;
+import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
@@ -177,6 +178,17 @@ class ThreeNodesContractIntegrationTests {
 	@Nested
 	@Tag("full")
 	class Deadlocks extends AbstractDeadlockContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	@Tag("full")
+	class FormerKeys extends AbstractFormerKeysContract {
 
 		@Override
 		protected LockStore createStore() {

@@ -1,0 +1,237 @@
+package io.distributedlock.store;
+
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.AcquireReply.Busy;
+import io.distributedlock.store.AcquireReply.Granted;
+import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Tests for {@link FormerKeysStore}, on a store whose steps the test orders.
+ */
+class FormerKeysStoreTests {
+
+	private static final String CURRENT = "a-b-7";
+
+	private static final String FORMER = "a\\-b-7";
+
+	private static final Duration TTL = Duration.ofHours(1);
+
+	private SteppedStore keys = new SteppedStore();
+
+	private FormerKeysStore store = new FormerKeysStore(this.keys);
+
+	@Test
+	void freeLockTakesOneRoundTripAndSoDoesItsRelease() {
+		LeaseRequest request = request(1, FORMER);
+		CompletionStage<AcquireReply> reply = this.store.acquire(request, true);
+		this.keys.roundTrip();
+		assertThat(reply).isCompletedWithValueMatching(Granted.class::isInstance);
+		CompletionStage<Boolean> released = this.store.release(request);
+		this.keys.roundTrip();
+		assertThat(released).isCompletedWithValue(true);
+		assertThat(this.keys.held()).isEmpty();
+	}
+
+	@Test
+	void oneOfTwoCallersThatDoNotWaitGetsTheLock() {
+		for (int seed = 0; seed < 50; seed++) {
+			reset();
+			List<CompletableFuture<AcquireReply>> replies = Stream.of(request(1, FORMER), request(2, FORMER))
+				.map((request) -> this.store.acquire(request, false).toCompletableFuture())
+				.toList();
+			this.keys.finish(new Random(seed));
+			assertThat(replies).filteredOn((reply) -> reply.join() instanceof Granted).hasSize(1);
+		}
+	}
+
+	@Test
+	void tokenIsAboveThatOfAHolderBetweenTheTwoGrants() {
+		CompletionStage<AcquireReply> reply = this.store.acquire(request(1, FORMER), true);
+		this.keys.steps.remove(1).run();
+		LeaseRequest other = new LeaseRequest(CURRENT, "other#1", TTL);
+		long between = ((Granted) join(this.keys.locks.acquire(other, false))).fencingToken();
+		this.keys.locks.release(other);
+		this.keys.finish(new Random(1));
+		assertThat(((Granted) join(reply)).fencingToken()).isGreaterThan(between);
+	}
+
+	/**
+	 * Requests of one owner overlap, overtake each other and its releases, and meet an
+	 * earlier version that leaves at some point.
+	 */
+	@Test
+	void grantAlwaysCoversBothKeysAndReleaseLeavesNone() {
+		int grants = 0;
+		for (int seed = 0; seed < 2000; seed++) {
+			reset();
+			Random random = new Random(seed);
+			LeaseRequest old = new LeaseRequest(random.nextBoolean() ? CURRENT : FORMER, "other#1", TTL);
+			this.keys.locks.acquire(old, false);
+			this.keys.steps.add(() -> this.keys.locks.release(old));
+			LeaseRequest request = request(1, FORMER);
+			boolean enqueue = random.nextBoolean();
+			List<AcquireReply> replies = new ArrayList<>();
+			for (int i = 0; i < 3; i++) {
+				this.keys.steps.add(() -> this.store.acquire(request, enqueue).thenAccept(replies::add));
+			}
+			while (this.keys.step(random)) {
+				if (replies.stream().anyMatch(Granted.class::isInstance)) {
+					assertThat(this.keys.held()).as("seed %d", seed).containsOnly(CURRENT, FORMER);
+					grants++;
+				}
+			}
+			assertThat(replies).as("seed %d", seed).hasSize(3);
+			if (enqueue || !replies.stream().allMatch(Busy.class::isInstance)) {
+				this.store.release(request);
+			}
+			this.keys.finish(random);
+			assertThat(this.keys.held()).as("seed %d", seed).isEmpty();
+		}
+		assertThat(grants).isGreaterThan(1000);
+	}
+
+	@Test
+	void releaseRepeatsTheReturnOfAFormerKeyThatFailed() {
+		this.keys.locks.acquire(new LeaseRequest(CURRENT, "other#1", TTL), false);
+		LeaseRequest request = request(1, FORMER);
+		this.keys.losesReleases = true;
+		this.store.acquire(request, true);
+		this.keys.finish(new Random(1));
+		assertThat(this.keys.held()).contains(FORMER);
+		this.keys.losesReleases = false;
+		this.store.release(request);
+		this.keys.finish(new Random(1));
+		assertThat(this.keys.held()).containsExactly(CURRENT);
+	}
+
+	@Test
+	void repliesOfMixedBatchesKeepTheirOrder() {
+		this.keys.locks.acquire(new LeaseRequest("busy", "other#1", TTL), false);
+		List<LeaseRequest> batch = List.of(new LeaseRequest("busy", "here#1", TTL), request(2, "A", "B"),
+				new LeaseRequest("free", "here#3", TTL));
+		CompletionStage<List<AcquireReply>> acquired = this.store.recheck(batch);
+		this.keys.finish(new Random(1));
+		assertThat(join(acquired)).map(Granted.class::isInstance).containsExactly(false, true, true);
+		assertThat(join(this.store.renew(batch))).containsExactly(RenewReply.LOST, RenewReply.RENEWED,
+				RenewReply.RENEWED);
+		this.keys.locks.forceRelease("B");
+		assertThat(join(this.store.renew(batch))).containsExactly(RenewReply.LOST, RenewReply.LOST, RenewReply.RENEWED);
+		this.keys.finish(new Random(1));
+		assertThat(this.keys.held()).containsExactly("busy", "free");
+	}
+
+	@Test
+	void tokenNamesTheFormerKeysThatFitAndKeepsItsPermits() {
+		String token = FormerKeysTokens.naming("app@host/1:x-y#17~5", List.of("ü #~+\n", "x".repeat(250), FORMER));
+		assertThat(FormerKeysTokens.namedBy(token)).containsExactly("ü #~+\n", FORMER);
+		assertThat(NoteText.field(token)).isEqualTo(token);
+		String onFormer = FormerKeysTokens.forFormerKey(token, 3, 1);
+		assertThat(LeaseRequest.permits(onFormer)).isEqualTo(5);
+		assertThat(FormerKeysTokens.ownerOf(onFormer)).isEqualTo(token);
+		assertThat(List.of("secret", "a#1=x", "a#1=,", onFormer)).flatMap(FormerKeysTokens::namedBy).isEmpty();
+	}
+
+	@Test
+	void noDefaultMethodHidesThatOfTheStoreOrTheEngine() throws Exception {
+		Class<?> listener = Class.forName(FormerKeysStore.class.getName() + "$TranslatingListener");
+		assertThat(Stream.of(FormerKeysStore.class, listener).flatMap((type) -> Stream.of(type.getMethods())))
+			.filteredOn((method) -> !Modifier.isStatic(method.getModifiers()))
+			.noneMatch(Method::isDefault);
+	}
+
+	private void reset() {
+		this.keys = new SteppedStore();
+		this.store = new FormerKeysStore(this.keys);
+	}
+
+	private static LeaseRequest request(int owner, String... formerKeys) {
+		return FormerKeysClaim.addTo(new LeaseRequest(CURRENT, "here#" + owner, TTL), List.of(formerKeys));
+	}
+
+	private static <T> T join(CompletionStage<T> stage) {
+		assertThat(stage).isDone();
+		return stage.toCompletableFuture().join();
+	}
+
+	/**
+	 * Takes one step to execute an acquisition or a release, and another to reply.
+	 */
+	private static final class SteppedStore implements LockStore {
+
+		private final MemoryLockStore locks = new MemoryLockStore();
+
+		private final List<Runnable> steps = new ArrayList<>();
+
+		private boolean losesReleases;
+
+		void roundTrip() {
+			for (int left = 2 * this.steps.size(); left > 0; left--) {
+				this.steps.remove(0).run();
+			}
+		}
+
+		boolean step(Random random) {
+			if (this.steps.isEmpty()) {
+				return false;
+			}
+			this.steps.remove(random.nextInt(this.steps.size())).run();
+			return true;
+		}
+
+		void finish(Random random) {
+			while (!this.steps.isEmpty()) {
+				step(random);
+			}
+		}
+
+		List<String> held() {
+			return join(this.locks.scan(null, 10)).locks().stream().map(LockState::key).toList();
+		}
+
+		private <T> CompletionStage<T> later(Supplier<CompletionStage<T>> command) {
+			CompletableFuture<T> reply = new CompletableFuture<>();
+			this.steps.add(() -> command.get().thenAccept((result) -> this.steps.add(() -> reply.complete(result))));
+			return reply;
+		}
+
+		@Override
+		public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
+			assertThat(request.formerKeys()).isNull();
+			return later(() -> this.locks.acquire(request, enqueue));
+		}
+
+		@Override
+		public CompletionStage<Boolean> release(LeaseRequest request) {
+			if (this.losesReleases) {
+				throw new LockStoreUnavailableException("lost", null);
+			}
+			return later(() -> this.locks.release(request));
+		}
+
+		@Override
+		public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
+			return this.locks.renew(requests);
+		}
+
+		@Override
+		public CompletionStage<LockState> inspect(String key) {
+			return this.locks.inspect(key);
+		}
+
+	}
+
+}
