@@ -129,7 +129,7 @@ public interface LockOperations {
 	 */
 	default Optional<LockLeases> tryAcquireAll(Collection<LockSpec> specs) {
 		try {
-			return Optional.of(acquireAll(specs));
+			return Optional.of(acquireAll(specs.stream().map(LockSpec::asOptional).toList()));
 		}
 		catch (LockNotAcquiredException ex) {
 			return Optional.empty();

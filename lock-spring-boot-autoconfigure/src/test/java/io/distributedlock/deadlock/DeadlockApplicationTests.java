@@ -97,7 +97,7 @@ class DeadlockApplicationTests {
 	 * can make that one the victim.
 	 */
 	@ParameterizedTest
-	@ValueSource(strings = { "tryAcquire", "tryLock", "SKIP", "FALLBACK" })
+	@ValueSource(strings = { "tryAcquire", "tryAcquireAll", "tryLock", "SKIP", "FALLBACK" })
 	void callerThatBacksOffSparesTheOrdinaryCaller(String way) {
 		List<Boolean> acquired = new CopyOnWriteArrayList<>();
 		this.runner.withBean(Sweeper.class).run((context) -> {
