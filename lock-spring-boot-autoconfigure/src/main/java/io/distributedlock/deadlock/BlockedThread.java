@@ -30,6 +30,12 @@ public interface BlockedThread {
 	boolean isBlocked();
 
 	/**
+	 * Return the locks that the thread held when its wait began.
+	 * @return their keys
+	 */
+	Set<String> holds();
+
+	/**
 	 * Return whether the thread holds one of some locks.
 	 * @param keys their keys
 	 * @return whether it held one when its wait began

@@ -17,7 +17,6 @@ import java.util.stream.Collectors;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.internal.LockTimer;
-import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -25,8 +24,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Ends deadlocks. While threads of this instance are blocked, it works in rounds: examine
- * them, write a {@link Report}, read those of the other instances, and search the
- * {@link WaitGraph}.
+ * them, {@link ReportExchange exchange reports} with the instances that they wait for,
+ * and search the {@link WaitGraph}. Each instance in a cycle waits for all the others, so
+ * all of them find it.
  * <p>
  * Reports are from different moments, so a deadlock in them is only a suspicion. It is
  * confirmed when each instance in it has read a later report of this instance, and then
@@ -43,18 +43,18 @@ public final class DeadlockDetector {
 
 	private static final Log logger = LogFactory.getLog(DeadlockDetector.class);
 
-	private static final String REPORTS = "distributed-lock:waits";
-
-	private static final Duration REPORT_TTL = Duration.ofSeconds(2);
-
 	private static final long MIN_PAUSE = Duration.ofMillis(10).toNanos();
+
+	private static final long PAUSE_FOR_NEW_WAIT = Duration.ofMillis(50).toNanos();
 
 	private static final long MAX_PAUSE = Duration.ofMillis(200).toNanos();
 
 	/**
-	 * Limits the reading of large reports to about a megabyte a second.
+	 * A thread with more locks is reported only under those that are wanted.
 	 */
-	private static final long PAUSE_PER_CHARACTER = 1000;
+	private static final int MAX_REPORTS_PER_THREAD = 100;
+
+	private static final int MAX_REPORTS = 2000;
 
 	private static final int MAX_WAITS = 2000;
 
@@ -62,7 +62,7 @@ public final class DeadlockDetector {
 
 	private final String instance;
 
-	private final @Nullable NoteStore notes;
+	private final @Nullable ReportExchange exchange;
 
 	private final ObjLongConsumer<Runnable> timer;
 
@@ -76,16 +76,12 @@ public final class DeadlockDetector {
 
 	private long pause = MIN_PAUSE;
 
-	private Map<String, Report> others = Map.of();
-
-	private Map<String, Long> seen = Map.of();
+	private Reading others = new Reading();
 
 	/**
 	 * The round in which each member of a suspected deadlock was first seen in it.
 	 */
 	private Map<String, Long> suspected = Map.of();
-
-	private boolean reported;
 
 	/**
 	 * Create a detector.
@@ -98,8 +94,8 @@ public final class DeadlockDetector {
 	public DeadlockDetector(String instance, @Nullable NoteStore notes, ObjLongConsumer<Runnable> timer,
 			Duration timeout) {
 		this.instance = instance;
-		this.notes = notes;
 		this.timer = timer;
+		this.exchange = (notes != null) ? new ReportExchange(instance, notes, this::onTimer, timeout) : null;
 		this.timeout = timeout;
 	}
 
@@ -133,7 +129,7 @@ public final class DeadlockDetector {
 
 	private void runRound() {
 		this.round++;
-		this.pause = this.arrived ? MIN_PAUSE : Math.min(this.pause * 3 / 2, MAX_PAUSE);
+		this.pause = Math.min(this.pause * 3 / 2, MAX_PAUSE);
 		this.arrived = false;
 		List<BlockedThread> blocked = this.threads.stream().filter(BlockedThread::isBlocked).toList();
 		Set<String> wanted = blocked.stream()
@@ -141,31 +137,31 @@ public final class DeadlockDetector {
 			.distinct()
 			.limit(MAX_WAITS)
 			.collect(Collectors.toSet());
-		examine(blocked, wanted).thenComposeAsync((own) -> {
-			Report report = blocked.isEmpty() ? Report.EMPTY
-					: new Report(wanted, List.copyOf(own.keySet()), !this.suspected.isEmpty(), this.seen);
-			return exchange(report).thenApplyAsync((read) -> {
-				accept(read);
-				decide(own);
-				return read.stream().mapToLong((note) -> note.text().length()).sum();
-			}, this::onTimer);
-		}, this::onTimer).exceptionally((failure) -> {
+		examine(blocked, wanted).thenComposeAsync((own) -> exchange(blocked, wanted, own).thenApplyAsync((read) -> {
+			if (read.hasNewsSince(this.others)) {
+				this.pause = MIN_PAUSE;
+			}
+			this.others = read;
+			decide(own);
+			return read.pause();
+		}, this::onTimer), this::onTimer).exceptionally((failure) -> {
 			logger.debug("The search for deadlocks has failed", failure);
 			return 0L;
-		})
-			.thenAccept((characters) -> this.timer.accept(() -> rest(MIN_PAUSE),
-					Math.max(MIN_PAUSE, Math.min(characters * PAUSE_PER_CHARACTER, REPORT_TTL.toNanos() / 2))));
+		}).thenAccept((owed) -> {
+			long first = Math.max(MIN_PAUSE, Math.min(owed, ReportExchange.TTL.toNanos() / 3));
+			this.timer.accept(() -> rest(first), first);
+		});
 	}
 
 	/**
-	 * Pause in short steps, as a new wait ends the pause.
+	 * Pause in short steps, as a new wait shortens the pause.
 	 */
 	private void rest(long rested) {
-		if (this.threads.isEmpty() && !this.reported) {
+		if (this.threads.isEmpty() && (this.exchange == null || !this.exchange.hasReports())) {
 			this.active.set(false);
 			activate();
 		}
-		else if (this.arrived || this.threads.isEmpty() || rested >= this.pause) {
+		else if (this.threads.isEmpty() || rested >= this.pause || (this.arrived && rested >= PAUSE_FOR_NEW_WAIT)) {
 			runRound();
 		}
 		else {
@@ -178,7 +174,8 @@ public final class DeadlockDetector {
 	 */
 	private CompletionStage<Map<Wait, BlockedThread>> examine(List<BlockedThread> blocked, Set<String> wantedHere) {
 		Set<String> wanted = new HashSet<>(wantedHere);
-		this.others.values().forEach((report) -> wanted.addAll(report.wanted()));
+		wanted.addAll(this.others.wanted());
+		wanted.addAll(this.others.wantedByCommonKey());
 		Map<Wait, BlockedThread> own = new ConcurrentHashMap<>();
 		CompletableFuture<?>[] replies = blocked.stream()
 			.filter((thread) -> thread.holdsAny(wanted))
@@ -189,40 +186,43 @@ public final class DeadlockDetector {
 			.handle((ignored, failure) -> Map.copyOf(own));
 	}
 
-	private CompletionStage<List<Note>> exchange(Report report) {
-		NoteStore store = this.notes;
-		boolean outdated = this.reported;
-		this.reported = !report.wanted().isEmpty();
-		if (store == null || (!outdated && !this.reported)) {
-			return CompletableFuture.completedStage(List.of());
+	/**
+	 * Report under each lock of a blocked thread what that thread wants, and under the
+	 * wanted locks also its whole wait.
+	 */
+	private CompletionStage<Reading> exchange(List<BlockedThread> blocked, Set<String> wanted,
+			Map<Wait, BlockedThread> own) {
+		if (this.exchange == null) {
+			return CompletableFuture.completedStage(new Reading());
 		}
-		CompletableFuture<List<Note>> reports = CompletableFuture
-			.completedFuture(new Note(this.instance, this.round, report.text()))
-			.thenCompose((note) -> store.write(Map.of(REPORTS, note), REPORT_TTL)
-				.thenCombine(store.read(REPORTS), (written, read) -> read));
-		return LockTimer.SHARED.limit(reports, this.timeout.toNanos()).exceptionally((failure) -> {
-			logger.debug("The waits of other instances are not known", failure);
-			return List.of();
-		});
-	}
-
-	private void accept(List<Note> read) {
-		Map<String, Report> before = this.others;
-		this.others = new HashMap<>();
-		this.seen = new HashMap<>();
-		for (Note note : read) {
-			if (!note.author().equals(this.instance)) {
-				Report report = Report.of(note);
-				this.others.put(note.author(), report);
-				if (report.suspects()) {
-					this.seen.put(note.author(), note.version());
-				}
-				if (report.suspects()
-						|| !report.wanted().equals(before.getOrDefault(note.author(), Report.EMPTY).wanted())) {
-					this.pause = MIN_PAUSE;
-				}
+		Map<String, Report> reports = new HashMap<>();
+		for (Wait wait : own.keySet()) {
+			for (Wait.Hold hold : wait.holds()) {
+				Report report = reports.computeIfAbsent(hold.key(), (key) -> new Report(new HashSet<>(),
+						new ArrayList<>(), !this.suspected.isEmpty(), this.others.suspecting()));
+				report.wanted().add(wait.key());
+				report.waits().add(wait.withOnly(hold));
 			}
 		}
+		boolean complete = true;
+		for (BlockedThread thread : blocked) {
+			Set<String> holds = thread.holds();
+			if (holds.size() > MAX_REPORTS_PER_THREAD || reports.size() + holds.size() > MAX_REPORTS) {
+				complete = false;
+			}
+			else {
+				holds.forEach((held) -> reports
+					.computeIfAbsent(held, (key) -> new Report(new HashSet<>(), List.of(), false, Map.of()))
+					.wanted()
+					.add(thread.wants()));
+			}
+		}
+		Set<String> common = new HashSet<>();
+		if (!complete) {
+			common.addAll(wanted);
+			common.addAll(this.others.wanted());
+		}
+		return this.exchange.exchange(this.round, reports, wanted, common);
 	}
 
 	private void decide(Map<Wait, BlockedThread> own) {
@@ -232,7 +232,7 @@ public final class DeadlockDetector {
 				waits.add(wait);
 			}
 		});
-		this.others.values().forEach((report) -> waits.addAll(report.waits()));
+		waits.addAll(this.others.waits());
 		Map<String, Long> before = this.suspected;
 		this.suspected = new HashMap<>();
 		for (WaitGraph.Deadlock deadlock : WaitGraph.deadlocks(waits)) {
@@ -259,8 +259,7 @@ public final class DeadlockDetector {
 	 * Return the latest round of this instance that had begun when a wait was examined.
 	 */
 	private long examinedIn(Wait wait) {
-		Report report = this.others.get(wait.instance());
-		return (report != null) ? report.seen().getOrDefault(this.instance, 0L) : this.round;
+		return wait.instance().equals(this.instance) ? this.round : this.others.examinedIn(wait, this.instance);
 	}
 
 }

@@ -11,10 +11,11 @@ import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteText;
 
 /**
- * What an instance tells the others about its blocked threads.
+ * What an instance tells the others about its blocked threads that hold one lock.
  *
  * @param wanted the keys that they wait for
- * @param waits those of them that hold a key which any instance has reported as wanted
+ * @param waits their waits, if the instance knows that the lock is wanted. Each names
+ * only this lock among its holds
  * @param suspects whether the instance needs the others to confirm a deadlock
  * @param seen for each instance that suspects one, the version of its report that was
  * read before the threads were examined

@@ -30,6 +30,11 @@ public record Wait(String instance, long number, Rank rank, String thread, @Null
 		return this.instance + "#" + this.number;
 	}
 
+	Wait withOnly(Hold hold) {
+		return new Wait(this.instance, this.number, this.rank, this.thread, this.method, this.key, this.permits,
+				this.queued, this.millisLeft, List.of(hold));
+	}
+
 	LockDeadlockException.Link asLinkAfter(Wait previous) {
 		Hold hold = this.holds.stream().filter((each) -> each.key().equals(previous.key())).findFirst().orElseThrow();
 		// The rest of the name is the secret part of owner tokens

@@ -134,6 +134,11 @@ final class NestedWaits {
 		}
 
 		@Override
+		public Set<String> holds() {
+			return this.leases.keySet();
+		}
+
+		@Override
 		public boolean holdsAny(Set<String> keys) {
 			return leasesOf(keys).findAny().isPresent();
 		}

@@ -3,6 +3,7 @@ package io.distributedlock.deadlock;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -10,6 +11,8 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockDeadlockException;
@@ -107,7 +110,7 @@ class DeadlockDetectorTests {
 
 	@Test
 	void damagedReportsAreIgnored() {
-		this.notes.write(Map.of("distributed-lock:waits", new Note("other", 1, "new\nhold\ta\nwait\tx")),
+		this.notes.write(Map.of("distributed-lock:waits:a", new Note("other", 1, "new\nhold\ta\nwait\tx")),
 				Duration.ofMinutes(1));
 		this.here.block(1, hold("a", true), "b", 1);
 		this.there.block(2, hold("b", true), "a", 1);
@@ -115,12 +118,61 @@ class DeadlockDetectorTests {
 		assertThat(this.victims).containsExactly("here1");
 	}
 
+	@Test
+	void cycleThroughThreeInstancesEnds() {
+		Instance third = new Instance("third");
+		this.here.block(2, hold("a", true), "b", 1);
+		this.there.block(3, hold("b", true), "c", 1);
+		third.block(1, hold("c", true), "a", 1);
+		run(this.here, this.there, third);
+		assertThat(this.victims).containsExactly("third1");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "5000,1", "5000,5000" })
+	void threadsWithManyLocksAreReportedOnlyUnderTheWantedOnes(int locksHere, int locksThere) {
+		this.here.block(1, holds("a", locksHere), "b0");
+		this.there.block(2, holds("b", locksThere), "a0");
+		run(this.here, this.there);
+		assertThat(this.victims).containsExactly("here1");
+		assertThat(this.here.written).containsExactlyInAnyOrder("distributed-lock:waits:a0", "distributed-lock:wanted");
+	}
+
+	/**
+	 * All instances wait for the same lock, whose holder is blocked, too.
+	 */
+	@Test
+	void instanceHearsOnlyOfThreadsThatItWaitsFor() {
+		Instance[] instances = IntStream.range(0, 10).mapToObj((i) -> new Instance("i" + i)).toArray(Instance[]::new);
+		instances[0].block(1, hold("stock", true), "busy", 1);
+		Stream.of(instances).forEach((each) -> each.block(2, hold("order of " + each.name, true), "stock", 1));
+		run(instances);
+		assertThat(instances[0].heardOf).containsExactly("i0");
+		assertThat(instances[1].heardOf).containsExactly("i0");
+		assertThat(this.victims).isEmpty();
+	}
+
+	@Test
+	void reportsAreRemovedWhenTheWaitHasEnded() {
+		BlockedThread thread = this.here.block(1, hold("a", true), "b", 1);
+		run(this.here);
+		assertThat(this.notes.read("distributed-lock:waits:a").toCompletableFuture().join()).hasSize(1);
+		this.here.detector.remove(thread);
+		run(this.here);
+		assertThat(this.notes.read("distributed-lock:waits:a").toCompletableFuture().join()).isEmpty();
+		assertThat(this.here.tasks).isEmpty();
+	}
+
+	private static List<Wait.Hold> holds(String prefix, int count) {
+		return IntStream.range(0, count).mapToObj((i) -> hold(prefix + i, true)).toList();
+	}
+
 	private static Wait.Hold hold(String key, boolean exclusive) {
 		return new Wait.Hold(key, null, exclusive, Long.MAX_VALUE);
 	}
 
 	private static void run(Instance... instances) {
-		for (int step = 0; step < 200; step++) {
+		for (int step = 0; step < 400; step++) {
 			Stream.of(instances)
 				.map((instance) -> instance.tasks.poll())
 				.filter(Objects::nonNull)
@@ -128,9 +180,13 @@ class DeadlockDetectorTests {
 		}
 	}
 
-	private final class Instance {
+	private final class Instance implements NoteStore {
 
 		private final Queue<Runnable> tasks = new ArrayDeque<>();
+
+		private final Set<String> written = new HashSet<>();
+
+		private final Set<String> heardOf = new HashSet<>();
 
 		private final String name;
 
@@ -138,8 +194,8 @@ class DeadlockDetectorTests {
 
 		Instance(String name) {
 			this.name = name;
-			this.detector = new DeadlockDetector(name, DeadlockDetectorTests.this.notes,
-					(task, delay) -> this.tasks.add(task), Duration.ofMinutes(1));
+			this.detector = new DeadlockDetector(name, this, (task, delay) -> this.tasks.add(task),
+					Duration.ofMinutes(1));
 		}
 
 		BlockedThread block(int number, Wait.Hold hold, String key, int permits) {
@@ -147,15 +203,39 @@ class DeadlockDetectorTests {
 		}
 
 		BlockedThread block(int number, Wait.Hold hold, String key, int permits, Wait.Rank rank) {
-			BlockedThread thread = new FixedThread(new Wait(this.name, number, rank, this.name + number, null, key,
-					permits, false, 5000, List.of(hold)), DeadlockDetectorTests.this.victims);
+			return add(new Wait(this.name, number, rank, this.name + number, null, key, permits, false, 5000,
+					List.of(hold)));
+		}
+
+		void block(int number, List<Wait.Hold> holds, String key) {
+			add(new Wait(this.name, number, new Wait.Rank(false, number, 5000), this.name + number, null, key, 1, false,
+					5000, holds));
+		}
+
+		private BlockedThread add(Wait wait) {
+			BlockedThread thread = new FixedThread(wait,
+					wait.holds().stream().map(Wait.Hold::key).collect(Collectors.toSet()),
+					DeadlockDetectorTests.this.victims);
 			this.detector.add(thread);
 			return thread;
 		}
 
+		@Override
+		public CompletionStage<?> write(Map<String, Note> batch, Duration ttl) {
+			this.written.addAll(batch.keySet());
+			// The rounds do not follow the clock
+			return DeadlockDetectorTests.this.notes.write(batch, Duration.ofHours(1));
+		}
+
+		@Override
+		public CompletionStage<List<Note>> read(String key) {
+			return DeadlockDetectorTests.this.notes.read(key)
+				.whenComplete((read, failure) -> read.forEach((note) -> this.heardOf.add(note.author())));
+		}
+
 	}
 
-	private record FixedThread(Wait state, List<String> victims) implements BlockedThread {
+	private record FixedThread(Wait state, Set<String> holds, List<String> victims) implements BlockedThread {
 
 		@Override
 		public String wants() {
@@ -169,12 +249,13 @@ class DeadlockDetectorTests {
 
 		@Override
 		public boolean holdsAny(Set<String> keys) {
-			return keys.contains(this.state.holds().get(0).key());
+			return keys.stream().anyMatch(this.holds::contains);
 		}
 
 		@Override
 		public CompletionStage<Wait> describe(Set<String> keys) {
-			return CompletableFuture.completedStage(this.state);
+			return CompletableFuture.completedStage(this.state.withOnly(
+					this.state.holds().stream().filter((hold) -> keys.contains(hold.key())).findFirst().orElseThrow()));
 		}
 
 		@Override
