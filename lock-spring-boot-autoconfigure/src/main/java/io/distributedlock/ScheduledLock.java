@@ -41,6 +41,17 @@ public @interface ScheduledLock {
 	String name();
 
 	/**
+	 * SpEL expression that divides the job, for example by tenant. Each key has its own
+	 * lock and record, and runs once for each due time. A method with a key needs no
+	 * {@code @Scheduled}: it gets the due time of the scheduled task that calls it.
+	 * @return the expression; if empty, the job has one lock
+	 * @since 0.1.0
+	 * @see DistributedLock#key()
+	 */
+	@AliasFor(annotation = DistributedLock.class)
+	String key() default "";
+
+	/**
 	 * How soon another instance may run the job after this one has crashed. The lock is
 	 * renewed while the job runs.
 	 * @return the time to live; if empty, {@code distributed-lock.ttl}
@@ -67,7 +78,9 @@ public @interface ScheduledLock {
 	String maxHold() default "";
 
 	/**
-	 * What happens when the store of the locks fails.
+	 * What happens when the store of the locks fails. With {@link OnStoreFailure#THROW},
+	 * a due time that no instance has claimed is tried again for
+	 * {@code distributed-lock.job-grace-period}.
 	 * @return what to do if the store fails
 	 * @see DistributedLock#onStoreFailure()
 	 */

@@ -117,6 +117,12 @@ public class DistributedLockProperties {
 	private boolean holdFormerKeys = true;
 
 	/**
+	 * For how long a scheduled job is tried again if the store fails at its due time, and
+	 * never beyond its next due time. 0 turns this off.
+	 */
+	private Duration jobGracePeriod = Duration.ofMinutes(5);
+
+	/**
 	 * Whether an annotation that cannot work stops the start, or is logged as a warning
 	 * and fails the calls of its method.
 	 */
@@ -273,6 +279,14 @@ public class DistributedLockProperties {
 
 	public void setHoldFormerKeys(boolean holdFormerKeys) {
 		this.holdFormerKeys = holdFormerKeys;
+	}
+
+	public Duration getJobGracePeriod() {
+		return this.jobGracePeriod;
+	}
+
+	public void setJobGracePeriod(Duration jobGracePeriod) {
+		this.jobGracePeriod = jobGracePeriod;
 	}
 
 	public Validation getValidation() {

@@ -7,9 +7,11 @@ import io.distributedlock.job.Jobs;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
+import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 
 /**
@@ -22,15 +24,16 @@ class LockJobsConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static Jobs distributedLockJobs(ObjectProvider<LockOperations> operations, ObjectProvider<LockSettings> settings) {
+	static Jobs distributedLockJobs(ObjectProvider<LockOperations> operations, ObjectProvider<LockSettings> settings,
+			ObjectProvider<DistributedLockProperties> properties) {
 		return new Jobs(operations::getObject, () -> settings.getIfUnique(LockSettings::defaults).responseTimeout(),
-				System::nanoTime);
+				() -> properties.getIfUnique(DistributedLockProperties::new).getJobGracePeriod(), System::nanoTime);
 	}
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static JobPostProcessor distributedLockJobPostProcessor() {
-		return new JobPostProcessor();
+	static JobPostProcessor distributedLockJobPostProcessor(Jobs jobs) {
+		return new JobPostProcessor(jobs);
 	}
 
 	/**
@@ -41,6 +44,16 @@ class LockJobsConfiguration {
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static SchedulingConfigurer distributedLockSchedulingConfigurer(Jobs jobs) {
 		return jobs::observe;
+	}
+
+	/**
+	 * Spring schedules the tasks at the same event. Its listener is a post-processor, so
+	 * it was added before this one.
+	 */
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static ApplicationListener<ContextRefreshedEvent> distributedLockSchedulingListener(Jobs jobs) {
+		return (event) -> jobs.tasksScheduled();
 	}
 
 }

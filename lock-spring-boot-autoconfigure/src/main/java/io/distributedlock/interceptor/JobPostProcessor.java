@@ -7,6 +7,7 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.interceptor.call.LockInterceptor;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.job.Firing;
+import io.distributedlock.job.Jobs;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,16 @@ public final class JobPostProcessor implements BeanPostProcessor, AopInfrastruct
 
 	private static final String ATTRIBUTE = Firing.class.getName();
 
+	private final Jobs jobs;
+
+	/**
+	 * Create a post-processor.
+	 * @param jobs the jobs of the application context
+	 */
+	public JobPostProcessor(Jobs jobs) {
+		this.jobs = jobs;
+	}
+
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
 		LockAdvisor lock = findLockAdvisor(bean);
@@ -55,7 +66,7 @@ public final class JobPostProcessor implements BeanPostProcessor, AopInfrastruct
 			int position = proxy.indexOf(lock);
 			proxy.addAdvisor((position >= 0) ? position : proxy.getAdvisorCount(),
 					new DefaultPointcutAdvisor(jobs, (MethodInterceptor) JobPostProcessor::restore));
-			proxy.addAdvisor(0, new DefaultPointcutAdvisor(jobs, (MethodInterceptor) JobPostProcessor::capture));
+			proxy.addAdvisor(0, new DefaultPointcutAdvisor(jobs, (MethodInterceptor) this::capture));
 		}
 		return bean;
 	}
@@ -72,9 +83,9 @@ public final class JobPostProcessor implements BeanPostProcessor, AopInfrastruct
 		return findLockAdvisor(AopProxyUtils.getSingletonTarget(proxy));
 	}
 
-	private static @Nullable Object capture(MethodInvocation invocation) throws Throwable {
-		((ProxyMethodInvocation) invocation).setUserAttribute(ATTRIBUTE, Firing.current());
-		return LockInterceptor.captureFirings(invocation.proceed());
+	private @Nullable Object capture(MethodInvocation invocation) throws Throwable {
+		((ProxyMethodInvocation) invocation).setUserAttribute(ATTRIBUTE, Firing.current(this.jobs));
+		return LockInterceptor.captureFirings(invocation.proceed(), this.jobs);
 	}
 
 	private static @Nullable Object restore(MethodInvocation invocation) throws Throwable {

@@ -143,7 +143,7 @@ final class LockAnnotationParser {
 			reader = reader.withNote(" The settings of 'distributed-lock.locks' for '%s' count, too.".formatted(name));
 		}
 		LockSpec named = (explicitName != null) ? LockSpec.of(explicitName) : LockSpec.ofKey(name).withName(name);
-		Job job = job(merged, method.method(), reader);
+		Job job = job(merged, method, reader);
 		LockSpec spec = spec(named, annotation, override, reader);
 		OnContention onContention = LockOverride.choose(override.onContention(), annotation.onContention());
 		OnStoreFailure onStoreFailure = LockOverride.choose(override.onStoreFailure(), annotation.onStoreFailure());
@@ -174,7 +174,7 @@ final class LockAnnotationParser {
 					"Write a SpEL expression that yields a text for each call.", ex);
 		}
 		if (this.jobs != null && job != null && !override.isDisabled()) {
-			this.jobs.add((key == null && spec.permits() == 1) ? spec.key() : null, job);
+			this.jobs.add(job, method.userClass(), spec, key != null);
 		}
 		if (onContention != OnContention.THROW) {
 			spec = spec.asOptional();
@@ -183,17 +183,23 @@ final class LockAnnotationParser {
 				!override.isDisabled(), onContention, fallback, onStoreFailure);
 	}
 
-	private @Nullable Job job(MergedAnnotation<DistributedLock> annotation, Method method, AttributeReader reader) {
+	private @Nullable Job job(MergedAnnotation<DistributedLock> annotation, TargetMethod target,
+			AttributeReader reader) {
+		Method method = target.method();
 		boolean bySchedule = annotation.getString("minHold").equals(DistributedLock.BY_SCHEDULE);
-		if ((bySchedule || annotation.getMetaTypes().contains(ScheduledLock.class)) && Job.isScheduled(method)) {
+		// Spring refuses @Scheduled on a method with parameters, such as a tenant
+		if ((bySchedule || annotation.getMetaTypes().contains(ScheduledLock.class))
+				&& (Job.isScheduled(method) || !annotation.getString("key").isEmpty())) {
 			return new Job(method, (text) -> reader.resolve("schedule", text), this.maxTtl);
 		}
 		if (bySchedule) {
 			throw reader.invalid(
 					"It is a @ScheduledLock, or its minHold is '%s', but the method is not @Scheduled."
 						.formatted(DistributedLock.BY_SCHEDULE),
-					"Add @Scheduled, with cron = \"-\" if a task of a SchedulingConfigurer calls the method. "
-							+ "With any other scheduler, set minHold to a time, such as 10s.",
+					((target.parameterCount() == 0)
+							? "Add @Scheduled, with cron = \"-\" if a task of a SchedulingConfigurer calls the method. "
+							: "Set its key, such as \"#tenant\", if a @Scheduled method or a task of a SchedulingConfigurer calls it. ")
+							+ "With Quartz or any other scheduler, set minHold to a time, such as 10s.",
 					null);
 		}
 		return null;

@@ -38,8 +38,9 @@ import org.springframework.util.ReflectionUtils;
  * are created later. It also finds beans with annotations but without a proxy, and names
  * in the configuration that no lock has.
  * <p>
- * Creates no beans: those that do not exist yet are checked by their declared types.
- * Internal: the auto-configuration defines it as an infrastructure bean.
+ * Beans that do not exist yet are checked by their declared types, and the jobs of Quartz
+ * by the classes in their {@code JobDetail} beans. Internal: the auto-configuration
+ * defines it as an infrastructure bean.
  *
  * @since 0.1.0
  * @hidden
@@ -94,6 +95,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 				verifyProxy(name, advisor, problems);
 			}
 		}
+		QuartzJobs.classes(this.beanFactory).forEach((type) -> hasLocks(type, advisor.methods()));
 		if (!problems.isEmpty()) {
 			advisor.methods().refuse(problems);
 		}

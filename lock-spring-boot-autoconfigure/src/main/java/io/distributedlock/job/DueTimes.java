@@ -13,6 +13,7 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 import io.distributedlock.job.Firing.Kind;
+import io.distributedlock.job.Firing.Task;
 
 import org.springframework.util.StringUtils;
 
@@ -51,6 +52,11 @@ record DueTimes(Job job, JobRecord record, long now) {
 	private static final String TASK = ".task";
 
 	/**
+	 * The instance that last ran the job for a task with an unknown schedule.
+	 */
+	private static final String REPEATER = "repeater";
+
+	/**
 	 * Claim the due time of a firing in the record.
 	 * @return false if the firing must be skipped
 	 */
@@ -59,10 +65,26 @@ record DueTimes(Job job, JobRecord record, long now) {
 			case CRON -> claimCron(firing.due(), firing.localTime());
 			case RATE -> claimRate(firing);
 			case DELAY -> claimDelay(firing);
-			case UNKNOWN ->
-				!this.record.has(JobRecord.END) || this.record.number(JobRecord.HOLD).orElse(this.now) <= this.now;
-			case BY_HAND -> true;
+			case UNKNOWN -> !this.record.has(JobRecord.END) || isHoldOver();
+			case REPEATED -> claimRepeated(firing);
+			case BY_HAND, INSIDE, UNCERTAIN -> true;
 		};
+	}
+
+	private boolean isHoldOver() {
+		return this.record.number(JobRecord.HOLD).orElse(this.now) <= this.now;
+	}
+
+	/**
+	 * Neither the due time nor the interval is known. The instance that ran last goes on
+	 * at the pace of its scheduler, and the others take over when its hold has ended.
+	 */
+	private boolean claimRepeated(Firing firing) {
+		if (this.record.number(REPEATER).orElse(-1) != firing.task().id() && !isHoldOver()) {
+			return false;
+		}
+		this.record.set(REPEATER, firing.task().id());
+		return true;
 	}
 
 	private boolean claimCron(long due, long localTime) {
@@ -103,8 +125,7 @@ record DueTimes(Job job, JobRecord record, long now) {
 		long due = this.now - firing.lateness();
 		OptionalLong last = timeOfOtherTask(firing);
 		if (last.isPresent()) {
-			// A due time by the clock of the store is only as exact as a round trip
-			long periods = Math.floorDiv(due - last.getAsLong() + Math.min(period / 10, 1000), period);
+			long periods = Math.floorDiv(due - last.getAsLong() + tolerance(period), period);
 			if (periods < 1) {
 				return false;
 			}
@@ -116,6 +137,13 @@ record DueTimes(Job job, JobRecord record, long now) {
 		this.record.set(slot(firing), due);
 		this.record.set(slot(firing) + TASK, firing.task().id());
 		return true;
+	}
+
+	/**
+	 * A due time by the clock of the store is only as exact as a round trip.
+	 */
+	static long tolerance(long period) {
+		return Math.min(period / 10, 1000);
 	}
 
 	/**
@@ -137,7 +165,32 @@ record DueTimes(Job job, JobRecord record, long now) {
 	 */
 	private OptionalLong timeOfOtherTask(Firing firing) {
 		boolean own = this.record.number(slot(firing) + TASK).orElse(-1) == firing.task().id();
-		return this.record.numbers(slot(firing)).filter((time) -> !own && time <= this.now + FAR).findAny();
+		return own ? OptionalLong.empty() : time(firing.task());
+	}
+
+	/**
+	 * Return the start of the last claimed period of a fixed rate, or the end of the last
+	 * run with a fixed delay.
+	 */
+	OptionalLong time(Task task) {
+		return this.record.numbers(slot(task)).filter(this::isPlausible).findAny();
+	}
+
+	/**
+	 * Return the time up to which no run is missing.
+	 * @param known an earlier result
+	 */
+	long settled(long known) {
+		return LongStream
+			.concat(LongStream.of(known),
+					Stream.of(JobRecord.START, JobRecord.END, CRON).flatMapToLong(this.record::numbers))
+			.filter(this::isPlausible)
+			.max()
+			.orElse(0);
+	}
+
+	private boolean isPlausible(long time) {
+		return time <= this.now + FAR;
 	}
 
 	/**
@@ -151,8 +204,12 @@ record DueTimes(Job job, JobRecord record, long now) {
 	}
 
 	private String slot(Firing firing) {
+		return slot(firing.task());
+	}
+
+	private String slot(Task task) {
 		// Several beans of one class register the same schedules again
-		return slot(firing.kind(), firing.task().index() % Math.max(this.job.intervals(firing.kind()).size(), 1));
+		return slot(task.kind(), task.index() % Math.max(this.job.intervals(task.kind()).size(), 1));
 	}
 
 	private static String slot(Kind kind, int index) {
@@ -176,27 +233,14 @@ record DueTimes(Job job, JobRecord record, long now) {
 	 * @param since the time from which a job without a record counts
 	 */
 	LongStream next(long since) {
-		return LongStream.concat(nextCron().stream(), afterIntervals(1, since));
+		return LongStream.concat(nextCron().stream(), afterIntervals(since));
 	}
 
-	/**
-	 * Return for how many milliseconds a run has been missing. With a fixed rate or
-	 * delay, the next firing of any instance may come a whole interval after the due
-	 * time.
-	 * @param since the time from which a job without a record counts
-	 */
-	long overdue(long since) {
-		// The expression may have changed since the record was written
-		OptionalLong cron = this.job.nextCron(this.record.number(JobRecord.NEXT).orElse(since) - 1);
-		return this.now - LongStream.concat(cron.stream(), afterIntervals(2, since)).reduce(this.now, Math::min);
-	}
-
-	private LongStream afterIntervals(int count, long since) {
+	private LongStream afterIntervals(long since) {
 		long start = this.record.number(JobRecord.START).orElse(since);
 		return Stream.of(Kind.RATE, Kind.DELAY)
 			.flatMapToLong((kind) -> IntStream.range(0, this.job.intervals(kind).size())
-				.mapToLong((i) -> this.record.number(slot(kind, i)).orElse(start)
-						+ count * this.job.intervals(kind).get(i)));
+				.mapToLong((i) -> this.record.number(slot(kind, i)).orElse(start) + this.job.intervals(kind).get(i)));
 	}
 
 }

@@ -1,8 +1,7 @@
 package io.distributedlock.job;
 
-import java.util.Map;
+import java.time.Instant;
 import java.util.UUID;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 import io.distributedlock.InternalApi;
@@ -10,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The cause of a call of a job: one execution of a scheduler's task, or a call by hand.
- * All attempts of a retry share it.
+ * All calls of that execution share it, including the attempts of a {@code @Retryable}.
  *
  * @since 0.1.0
  * @hidden
@@ -18,12 +17,7 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public final class Firing {
 
-	/**
-	 * Marks the calls on a thread or in a subscription as calls by hand.
-	 */
-	public static final Firing BY_HAND = withoutDueTime(Kind.BY_HAND);
-
-	private static final ThreadLocal<Firing> current = new ThreadLocal<>();
+	private static final ThreadLocal<Firing> bound = new ThreadLocal<>();
 
 	private final Task task;
 
@@ -31,40 +25,83 @@ public final class Firing {
 
 	private final LongSupplier clock;
 
-	private final Map<String, JobRun> attempts = new ConcurrentHashMap<>();
+	private final @Nullable Instant dueTime;
+
+	private final @Nullable PlannedTask source;
+
+	private final Attempts attempts;
+
+	private final int round;
 
 	/**
 	 * Create a firing.
-	 * @param due the due time by the clock
+	 * @param due the due time by the clock; for a fixed delay, by the monotonic clock
 	 * @param clock milliseconds: monotonic for a fixed rate, otherwise the scheduler's
 	 * time of day
+	 * @param dueTime the due time as a time of day, or null if there is none
+	 * @param source the task that has fired, or null if it is unknown
 	 */
-	Firing(Task task, long due, LongSupplier clock) {
+	Firing(Task task, long due, LongSupplier clock, @Nullable Instant dueTime, @Nullable PlannedTask source) {
 		this.task = task;
 		this.due = due;
 		this.clock = clock;
+		this.dueTime = dueTime;
+		this.source = source;
+		this.attempts = new Attempts();
+		this.round = 0;
+	}
+
+	private Firing(Firing original, Task task, int round) {
+		this.task = task;
+		this.due = original.due;
+		this.clock = original.clock;
+		this.dueTime = original.dueTime;
+		this.source = original.source;
+		this.attempts = original.attempts;
+		this.round = round;
 	}
 
 	/**
-	 * Return the cause of calls on this thread.
+	 * Return the cause of a call on this thread.
+	 * @param jobs the jobs of the application context, or null if it has none
 	 * @return the cause
 	 */
-	public static Firing current() {
-		Firing firing = current.get();
+	public static Firing current(@Nullable Jobs jobs) {
+		Firing firing = bound.get();
 		if (firing != null) {
-			// Each call by hand has attempts of its own
-			return (firing != BY_HAND) ? firing : withoutDueTime(Kind.BY_HAND);
+			return firing.forCall();
 		}
-		// Mistaken for a call by hand, a scheduled call would run on every instance
-		boolean scheduled = StackWalker.getInstance()
-			.walk((frames) -> frames.map(StackWalker.StackFrame::getClassName)
-				.anyMatch((name) -> name.endsWith(".ScheduledMethodRunnable")
-						|| name.endsWith("ReactiveSupport$SubscribingRunnable")));
-		return withoutDueTime(scheduled ? Kind.UNKNOWN : Kind.BY_HAND);
+		SchedulerStack stack = SchedulerStack.current();
+		return (jobs != null) ? jobs.tasks().firing(stack) : withoutDueTime(stack.kind(() -> false));
+	}
+
+	static @Nullable Firing bound() {
+		return bound.get();
 	}
 
 	static Firing withoutDueTime(Kind kind) {
-		return new Firing(new Task(kind, 0, 0, 0), 0, System::currentTimeMillis);
+		return withoutSchedule(kind, null);
+	}
+
+	private static Firing withoutSchedule(Kind kind, @Nullable Instant dueTime) {
+		return new Firing(new Task(kind, 0, 0, 0), 0, System::currentTimeMillis, dueTime, null);
+	}
+
+	/**
+	 * Return the cause for the body of a job. The body can ask for the due time, but the
+	 * jobs that it calls claim none: these are calls by hand.
+	 * @return the cause
+	 */
+	public Firing inside() {
+		return withoutSchedule(Kind.INSIDE, this.dueTime);
+	}
+
+	/**
+	 * Return the cause of a new call while this one is current.
+	 * @return this firing, or in the body of a job a call by hand with its own attempts
+	 */
+	public Firing forCall() {
+		return (kind() == Kind.INSIDE) ? withoutSchedule(Kind.BY_HAND, this.dueTime) : this;
 	}
 
 	/**
@@ -72,13 +109,51 @@ public final class Firing {
 	 * @return restores the previous cause
 	 */
 	public Scope enter() {
-		Firing outer = current.get();
-		current.set(this);
-		return (outer != null) ? () -> current.set(outer) : current::remove;
+		Firing outer = bound.get();
+		bound.set(this);
+		return (outer != null) ? () -> bound.set(outer) : bound::remove;
+	}
+
+	/**
+	 * Return the time of day for which the scheduler has planned this execution.
+	 * @return the time, or null if there is none or it is unknown
+	 */
+	public @Nullable Instant dueTime() {
+		return this.dueTime;
+	}
+
+	/**
+	 * Return the same execution, counted as one of another task.
+	 */
+	Firing as(Task other) {
+		return new Firing(this, other, this.round);
+	}
+
+	/**
+	 * Return the firing of a {@link Retry} of the same due time.
+	 */
+	Firing nextRound() {
+		return new Firing(this, this.task, this.round + 1);
+	}
+
+	/**
+	 * Return 0 for the scheduler's own execution, and the number of the {@link Retry}
+	 * otherwise.
+	 */
+	int round() {
+		return this.round;
 	}
 
 	Task task() {
 		return this.task;
+	}
+
+	@Nullable PlannedTask source() {
+		return this.source;
+	}
+
+	Attempts attempts() {
+		return this.attempts;
 	}
 
 	Kind kind() {
@@ -103,24 +178,30 @@ public final class Firing {
 		return (kind() == Kind.RATE) ? Math.max(this.clock.getAsLong() - this.due, 0) : 0;
 	}
 
-	@Nullable JobRun lastAttempt(String key) {
-		return this.attempts.get(key);
-	}
-
-	void attempted(String key, JobRun run) {
-		if (this != BY_HAND) {
-			this.attempts.put(key, run);
-		}
-	}
-
 	enum Kind {
 
 		CRON, RATE, DELAY, BY_HAND,
 
 		/**
-		 * Fired by a scheduler that {@link FiringScheduler} does not wrap.
+		 * The body of a job is running.
 		 */
-		UNKNOWN
+		INSIDE,
+
+		/**
+		 * A {@code @Scheduled} method has fired, but its due time is unknown.
+		 */
+		UNKNOWN,
+
+		/**
+		 * A repeating task has fired that was not added to the registrar.
+		 */
+		REPEATED,
+
+		/**
+		 * The thread belongs to a scheduler or an executor, so the call may be either
+		 * scheduled or by hand.
+		 */
+		UNCERTAIN
 
 	}
 

@@ -1,30 +1,41 @@
 package io.distributedlock.job;
 
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.Proxy;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.job.Firing.Task;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.scheduling.SchedulingAwareRunnable;
+import org.springframework.aop.framework.AopConfigException;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.core.NativeDetector;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.Trigger;
+import org.springframework.util.ClassUtils;
 
 /**
- * Wraps the scheduler of an application, and makes a {@link Firing} current while a task
- * runs. Spring itself does not tell a task when it was due.
+ * Stands between a registrar and its scheduler, and tells {@link PlannedTasks} of each
+ * task and its schedule.
  */
 final class FiringScheduler implements TaskScheduler {
 
 	private final TaskScheduler scheduler;
+
+	private final PlannedTasks tasks;
 
 	private final LongSupplier nanoTime;
 
@@ -32,9 +43,43 @@ final class FiringScheduler implements TaskScheduler {
 
 	private String lastMethod = "";
 
-	FiringScheduler(TaskScheduler scheduler, LongSupplier nanoTime) {
+	FiringScheduler(TaskScheduler scheduler, PlannedTasks tasks, LongSupplier nanoTime) {
 		this.scheduler = scheduler;
+		this.tasks = tasks;
 		this.nanoTime = nanoTime;
+	}
+
+	/**
+	 * Return this scheduler with the class of the real one, to which the application may
+	 * cast {@code registrar.getScheduler()}.
+	 * @return a proxy, or null if the class does not allow one
+	 */
+	@Nullable TaskScheduler withClassOfScheduler() {
+		Class<?> type = ClassUtils.getUserClass(this.scheduler);
+		if (NativeDetector.inNativeImage() || !(Proxy.isProxyClass(type) || canBeExtended(type))) {
+			return null;
+		}
+		ProxyFactory proxy = new ProxyFactory(this.scheduler);
+		proxy.setProxyTargetClass(true);
+		proxy.addAdvice((MethodInterceptor) (call) -> {
+			Method method = ClassUtils.getMethodIfAvailable(TaskScheduler.class, call.getMethod().getName(),
+					call.getMethod().getParameterTypes());
+			return (method != null) ? AopUtils.invokeJoinpointUsingReflection(this, method, call.getArguments())
+					: call.proceed();
+		});
+		try {
+			return (TaskScheduler) proxy.getProxy(type.getClassLoader());
+		}
+		catch (AopConfigException ex) {
+			LogFactory.getLog(FiringScheduler.class).debug("The scheduler cannot have a proxy", ex);
+			return null;
+		}
+	}
+
+	private static boolean canBeExtended(Class<?> type) {
+		return !Modifier.isFinal(type.getModifiers()) && Stream.of(type.getMethods())
+			.noneMatch(
+					(method) -> Modifier.isFinal(method.getModifiers()) && method.getDeclaringClass() != Object.class);
 	}
 
 	@Override
@@ -44,52 +89,57 @@ final class FiringScheduler implements TaskScheduler {
 
 	@Override
 	public @Nullable ScheduledFuture<?> schedule(Runnable task, Trigger trigger) {
-		PlannedFirings planned = new PlannedFirings(trigger, this.nanoTime);
-		return this.scheduler.schedule(new FiredTask(task, planned::take), planned.trigger());
+		TriggeredTask planned = new TriggeredTask(TaskCode.of(task), this.scheduler, trigger, this.nanoTime);
+		return this.<@Nullable ScheduledFuture<?>>plan(planned,
+				(runnable) -> this.scheduler.schedule(runnable, planned.trigger()));
 	}
 
-	/**
-	 * A one-time task has no due time that instances share.
-	 */
 	@Override
 	public ScheduledFuture<?> schedule(Runnable task, Instant startTime) {
-		return this.scheduler.schedule(new FiredTask(task, () -> Firing.BY_HAND), startTime);
+		return plan(new PlannedTask(TaskCode.of(task), this.scheduler),
+				(runnable) -> this.scheduler.schedule(runnable, startTime));
 	}
 
 	@Override
 	public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, Instant startTime, Duration period) {
-		return this.scheduler.scheduleAtFixedRate(
-				atRate(task, Duration.between(getClock().instant(), startTime), period), startTime, period);
+		return plan(periodic(task, Kind.RATE, Duration.between(getClock().instant(), startTime), period),
+				(runnable) -> this.scheduler.scheduleAtFixedRate(runnable, startTime, period));
 	}
 
 	@Override
 	public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, Duration period) {
-		return this.scheduler.scheduleAtFixedRate(atRate(task, Duration.ZERO, period), period);
+		return plan(periodic(task, Kind.RATE, Duration.ZERO, period),
+				(runnable) -> this.scheduler.scheduleAtFixedRate(runnable, period));
 	}
 
 	@Override
 	public ScheduledFuture<?> scheduleWithFixedDelay(Runnable task, Instant startTime, Duration delay) {
-		return this.scheduler.scheduleWithFixedDelay(withDelay(task, delay), startTime, delay);
+		return plan(periodic(task, Kind.DELAY, Duration.between(getClock().instant(), startTime), delay),
+				(runnable) -> this.scheduler.scheduleWithFixedDelay(runnable, startTime, delay));
 	}
 
 	@Override
 	public ScheduledFuture<?> scheduleWithFixedDelay(Runnable task, Duration delay) {
-		return this.scheduler.scheduleWithFixedDelay(withDelay(task, delay), delay);
+		return plan(periodic(task, Kind.DELAY, Duration.ZERO, delay),
+				(runnable) -> this.scheduler.scheduleWithFixedDelay(runnable, delay));
 	}
 
-	private Runnable atRate(Runnable runnable, Duration initialDelay, Duration period) {
-		Task task = task(runnable.toString(), Kind.RATE, period);
-		long origin = this.nanoTime.getAsLong();
-		long first = Math.max(Job.bounded(initialDelay), 0);
-		AtomicLong count = new AtomicLong();
-		return new FiredTask(runnable,
-				() -> new Firing(task, first + Job.bounded(period.multipliedBy(count.getAndIncrement())),
-						() -> (this.nanoTime.getAsLong() - origin) / 1_000_000));
+	private <F extends @Nullable ScheduledFuture<?>> F plan(PlannedTask task, Function<Runnable, F> schedule) {
+		Runnable runnable = this.tasks.add(task);
+		try {
+			F future = schedule.apply(runnable);
+			task.scheduled(future);
+			return future;
+		}
+		catch (RuntimeException ex) {
+			this.tasks.remove(task);
+			throw ex;
+		}
 	}
 
-	private Runnable withDelay(Runnable runnable, Duration delay) {
-		Task task = task(runnable.toString(), Kind.DELAY, delay);
-		return new FiredTask(runnable, () -> new Firing(task, 0, System::currentTimeMillis));
+	private PeriodicTask periodic(Runnable runnable, Kind kind, Duration initialDelay, Duration interval) {
+		return new PeriodicTask(TaskCode.of(runnable), this.scheduler, task(runnable.toString(), kind, interval),
+				initialDelay, this.nanoTime);
 	}
 
 	/**
@@ -103,32 +153,6 @@ final class FiringScheduler implements TaskScheduler {
 		}
 		return new Task(kind, this.schedulesOfLastMethod.merge(kind, 1, Integer::sum) - 1,
 				Math.max(Job.bounded(interval), 1));
-	}
-
-	private record FiredTask(Runnable task, Supplier<Firing> firings) implements SchedulingAwareRunnable {
-
-		@Override
-		public void run() {
-			try (Firing.Scope ignored = this.firings.get().enter()) {
-				this.task.run();
-			}
-		}
-
-		@Override
-		public boolean isLongLived() {
-			return this.task instanceof SchedulingAwareRunnable aware && aware.isLongLived();
-		}
-
-		@Override
-		public @Nullable String getQualifier() {
-			return (this.task instanceof SchedulingAwareRunnable aware) ? aware.getQualifier() : null;
-		}
-
-		@Override
-		public String toString() {
-			return this.task.toString();
-		}
-
 	}
 
 }

@@ -28,7 +28,7 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 
 /**
- * A locked method with its {@link Scheduled @Scheduled} annotations.
+ * A locked method with its {@link Scheduled @Scheduled} annotations, if it has any.
  *
  * @since 0.1.0
  * @hidden
@@ -54,6 +54,8 @@ public final class Job {
 
 	private final @Nullable Duration maxTtl;
 
+	private final boolean annotated;
+
 	private boolean oneTime;
 
 	/**
@@ -66,6 +68,7 @@ public final class Job {
 	public Job(Method method, UnaryOperator<String> resolver, @Nullable Duration maxTtl) {
 		this.method = ClassUtils.getQualifiedMethodName(method);
 		this.maxTtl = maxTtl;
+		this.annotated = isScheduled(method);
 		annotations(method).forEach((schedule) -> add(schedule, resolver));
 	}
 
@@ -120,6 +123,17 @@ public final class Job {
 		return TimeUnit.NANOSECONDS.convert(interval) / 1_000_000;
 	}
 
+	boolean isAnnotated() {
+		return this.annotated;
+	}
+
+	/**
+	 * Return false if the job is scheduled in code, or not at all.
+	 */
+	boolean hasSchedule() {
+		return this.oneTime || !this.crons.isEmpty() || !this.rates.isEmpty() || !this.delays.isEmpty();
+	}
+
 	String method() {
 		return this.method;
 	}
@@ -154,6 +168,10 @@ public final class Job {
 			.ifPresent((next) -> holds.add(Math.min((next - now) / 2, LONGEST_CRON_HOLD)));
 		this.rates.forEach((rate) -> holds.add((rate - firing.lateness() % Math.max(rate, 1)) * 9 / 10));
 		this.delays.forEach((delay) -> holds.add(delay * 9 / 10));
+		PlannedTask task = firing.source();
+		if (!hasSchedule() && task != null) {
+			task.untilNext(firing).ifPresent((time) -> holds.add(Math.min(time / 2, LONGEST_CRON_HOLD)));
+		}
 		return holds.build().min().orElse(this.oneTime ? 0 : LONGEST_CRON_HOLD);
 	}
 

@@ -8,6 +8,8 @@ import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The record of a job as the store keeps it: {@code name=value} pairs, separated by
  * spaces. Times are milliseconds since 1970. Unknown pairs are preserved for other
@@ -33,6 +35,11 @@ final class JobRecord {
 	 * The end of the last successful run.
 	 */
 	static final String SUCCESS = "success";
+
+	/**
+	 * When the last run that failed has ended, or the last run that died has begun.
+	 */
+	static final String FAILURE = "failure";
 
 	/**
 	 * The first cron time after the last run.
@@ -77,6 +84,24 @@ final class JobRecord {
 
 	LongStream numbers(String name) {
 		return Stream.of(text(name).split(",", -1)).filter(NUMBER.asMatchPredicate()).mapToLong(Long::parseLong);
+	}
+
+	/**
+	 * Return whether the last run still holds the lock.
+	 */
+	boolean isLockedBy(@Nullable String holder) {
+		return !has(IDLE) && text(OWNER).equals(holder);
+	}
+
+	/**
+	 * Return whether a run has failed or died, and none has succeeded since. Earlier
+	 * versions neither write nor remove {@link #FAILURE}, so the times are compared.
+	 */
+	boolean isFailing(@Nullable String holder) {
+		if (has(END)) {
+			return has(ERROR);
+		}
+		return has(START) && (!isLockedBy(holder) || number(FAILURE).orElse(-1) >= number(SUCCESS).orElse(0));
 	}
 
 	void set(String name, Object value) {

@@ -9,15 +9,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreException;
+import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.job.Attempts.Attempt;
 import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.store.JobRecordStore.Snapshot;
 import org.apache.commons.logging.Log;
@@ -46,7 +50,9 @@ public final class JobRun {
 
 	private static final Log logger = LogFactory.getLog(JobRun.class);
 
-	private static final Duration SHORTEST_RECORD_TTL = Duration.ofDays(7);
+	static final Duration SHORTEST_RECORD_TTL = Duration.ofDays(7);
+
+	private static final long INDEX_LOCK_TTL = Duration.ofSeconds(5).toMillis();
 
 	private static final CompletableFuture<Boolean> NOTHING_TO_DO = CompletableFuture.completedFuture(false);
 
@@ -60,20 +66,57 @@ public final class JobRun {
 
 	private final Firing firing;
 
+	private final @Nullable KnownJob known;
+
+	private final KeyHistory history;
+
+	private final OnStoreFailure onStoreFailure;
+
 	private volatile @Nullable Claim claim;
 
-	private volatile @Nullable Throwable failure;
-
-	private volatile @Nullable String keptOwner;
+	private volatile boolean notDue;
 
 	private volatile boolean keepsIdleLock;
 
-	JobRun(Jobs jobs, JobStore store, Job job, LockSpec spec, Firing firing) {
+	JobRun(Jobs jobs, JobStore store, Job job, LockSpec spec, Firing firing, OnStoreFailure onStoreFailure) {
 		this.jobs = jobs;
 		this.store = store;
 		this.job = job;
-		this.spec = spec;
+		// A fair lease is not passed on, so each run has its own owner token
+		this.spec = (needsPlainHold(job, spec) ? job.withHold(spec, firing) : spec).withFair(true);
 		this.firing = firing;
+		this.onStoreFailure = onStoreFailure;
+		this.known = jobs.known(spec);
+		this.history = (this.known != null) ? this.known.history(spec.key()) : new KeyHistory(spec.key(), job);
+	}
+
+	/**
+	 * Earlier versions keep no record for a key with a former spelling, and skip only
+	 * while the lock is busy. No other instance could remove an idle lock from the former
+	 * key.
+	 */
+	private static boolean needsPlainHold(Job job, LockSpec spec) {
+		return job.isAnnotated() && !spec.formerKeys().isEmpty();
+	}
+
+	/**
+	 * Return the lock to acquire.
+	 * @return the lock
+	 */
+	public LockSpec spec() {
+		return this.spec;
+	}
+
+	String key() {
+		return this.spec.key();
+	}
+
+	Firing firing() {
+		return this.firing;
+	}
+
+	KeyHistory history() {
+		return this.history;
 	}
 
 	/**
@@ -83,6 +126,10 @@ public final class JobRun {
 	 * is not due
 	 */
 	public CompletableFuture<?> prepare() {
+		if (hasBegunInEarlierRound()) {
+			this.notDue = true;
+			return CompletableFuture.failedFuture(new LockNotAcquiredException(key(), Duration.ZERO, null));
+		}
 		// If the store fails, the acquisition waits for it or reports it
 		return this.store.peek()
 			.thenApply(Optional::of)
@@ -97,18 +144,73 @@ public final class JobRun {
 				LockTemplate.describe(Objects.requireNonNullElse(snapshot.holder(), owner), null));
 		claimOrSkip(record, snapshot.time());
 		// A retry must not be shut out by the minHold of its own failed attempt
-		JobRun last = this.firing.lastAttempt(this.spec.key());
+		Attempt last = earlierAttempt();
 		boolean idle = record.has(JobRecord.IDLE)
-				|| (last != null && last.failure != null && owner.equals(last.keptOwner));
+				|| (last != null && last.failure != null && last.kept && owner.equals(last.owner));
 		return idle ? this.store.release(owner) : NOTHING_TO_DO;
 	}
 
 	private void claimOrSkip(JobRecord record, long now) {
-		if (!new DueTimes(this.job, record, now).claim(this.firing)
-				&& this.firing.lastAttempt(this.spec.key()) == null) {
+		if (!claims(record, now)) {
+			this.notDue = true;
+			this.history.claimed(this.firing, now);
 			throw new LockNotAcquiredException(this.spec.key(), Duration.ZERO,
 					LockTemplate.describe(record.text(JobRecord.OWNER), null));
 		}
+	}
+
+	private boolean claims(JobRecord record, long now) {
+		return new DueTimes(this.job, record, now).claim(this.firing) || earlierAttempt() != null
+				|| hasUnusedClaim(record);
+	}
+
+	/**
+	 * Return the attempt of the same execution that has run before this one, as with
+	 * {@code @Retryable}.
+	 */
+	private @Nullable Attempt earlierAttempt() {
+		Attempt last = this.firing.attempts().last(key());
+		return (last != null && last.round == this.firing.round()) ? last : null;
+	}
+
+	private boolean hasBegunInEarlierRound() {
+		Attempt last = this.firing.attempts().last(key());
+		return last != null && last.round != this.firing.round();
+	}
+
+	/**
+	 * Return whether the record has a claim of this firing whose confirmation never
+	 * arrived. Other instances skip that due time, and only this one knows that the
+	 * method was not called.
+	 */
+	private boolean hasUnusedClaim(JobRecord record) {
+		return this.firing.attempts().isUnconfirmed(record.text(JobRecord.OWNER));
+	}
+
+	/**
+	 * Ask the store whether another attempt could run now.
+	 * @return a future that never fails
+	 */
+	CompletableFuture<Chance> chance() {
+		if (this.firing.attempts().last(key()) != null) {
+			return CompletableFuture.completedFuture(Chance.CLAIMED);
+		}
+		return this.store.peek().thenApply((snapshot) -> {
+			JobRecord record = new JobRecord(snapshot.text());
+			if (!claims(record, snapshot.time())) {
+				return Chance.CLAIMED;
+			}
+			boolean idle = record.has(JobRecord.IDLE) && record.text(JobRecord.OWNER).equals(snapshot.holder());
+			return (snapshot.holder() == null || idle) ? Chance.OPEN : Chance.BUSY;
+		}).exceptionally((unavailable) -> Chance.STORE_FAILS);
+	}
+
+	/**
+	 * Return whether any cron expression of the job has become due since this firing.
+	 */
+	boolean isNextCronDue() {
+		return this.firing.kind() == Kind.CRON
+				&& this.job.nextCron(this.firing.due()).orElse(Long.MAX_VALUE) <= this.firing.localTime();
 	}
 
 	/**
@@ -125,6 +227,10 @@ public final class JobRun {
 		return this.store.read().thenCompose((snapshot) -> {
 			JobRecord record = new JobRecord(snapshot.text());
 			claimOrSkip(record, snapshot.time());
+			if (record.isFailing(null) && !hasUnusedClaim(record)) {
+				record.set(JobRecord.FAILURE,
+						record.number(JobRecord.END).orElse(record.number(JobRecord.START).orElse(0)));
+			}
 			record.remove(JobRecord.END, JobRecord.ERROR, JobRecord.IDLE);
 			record.set(JobRecord.OWNER, owner);
 			record.set(JobRecord.START, snapshot.time());
@@ -133,15 +239,25 @@ public final class JobRun {
 			}
 			// The fencing token outranks a write that reached only a minority of nodes
 			Claim claimed = new Claim(lease, record, new AtomicLong(Math.max(snapshot.version(), lease.fencingToken())),
-					snapshot.time(), this.jobs.nanoTime());
+					snapshot.time(), this.jobs.nanoTime(), new Attempt(this.firing.round(), owner));
+			this.firing.attempts().sending(owner);
 			return write(claimed).thenAccept((held) -> {
 				if (!held) {
 					throw lost();
 				}
 				this.claim = claimed;
-				this.firing.attempted(this.spec.key(), this);
+				this.firing.attempts().begin(key(), claimed.attempt());
+				this.history.claimed(this.firing, snapshot.time());
+				listKey(claimed);
 			});
 		});
+	}
+
+	private void listKey(Claim claimed) {
+		KeyIndex index = (this.known != null) ? this.known.index() : null;
+		if (this.known != null && index != null) {
+			index.update(this.known, this.job.limit(INDEX_LOCK_TTL, this.spec), recordTtl(claimed));
+		}
 	}
 
 	private LockLostException lost() {
@@ -156,20 +272,34 @@ public final class JobRun {
 	 * @return the exception, or null if there is none
 	 */
 	public @Nullable Throwable earlierFailure() {
-		JobRun last = this.firing.lastAttempt(this.spec.key());
+		Attempt last = earlierAttempt();
 		return (last != null) ? last.failure : null;
 	}
 
 	/**
-	 * Return the reason to report for a run that has not begun. A scheduler may still
-	 * fire while its application stops. That is no error: the due time is left to the
-	 * other instances.
+	 * Note that the run has not begun, and plan a {@link Retry} if the store is to blame.
+	 * A scheduler may still fire while its application stops. That is no error: the due
+	 * time is left to the other instances.
 	 * @param reason why the run has not begun
 	 * @return that reason, or one that skips the firing
 	 */
 	public LockException reasonToReport(LockException reason) {
-		return (reason instanceof LockClosedException && this.firing.kind() != Kind.BY_HAND)
-				? new LockNotAcquiredException(this.spec.key(), Duration.ZERO, null) : reason;
+		boolean busy = reason instanceof LockNotAcquiredException && !this.notDue;
+		boolean storeFailed = reason instanceof LockStoreException && !(reason instanceof InvalidLockStoreException);
+		boolean stopping = this.firing.kind() != Kind.BY_HAND
+				&& (reason instanceof LockClosedException || (storeFailed && !this.jobs.template().isRunning()));
+		if (busy) {
+			this.history.foundBusy(this.firing);
+		}
+		if (storeFailed && this.onStoreFailure == OnStoreFailure.PROCEED_UNLOCKED) {
+			this.firing.attempts().markIncomplete();
+		}
+		// After a failure, the lock may be left over from a request that timed out
+		if (this.onStoreFailure == OnStoreFailure.THROW
+				&& (storeFailed || reason instanceof LockLostException || (busy && this.firing.round() > 0))) {
+			this.jobs.retry(this);
+		}
+		return stopping ? new LockNotAcquiredException(this.spec.key(), Duration.ZERO, null) : reason;
 	}
 
 	/**
@@ -186,16 +316,19 @@ public final class JobRun {
 		long now = now(claimed);
 		record.set(JobRecord.END, now);
 		if (thrown != null) {
-			this.failure = thrown;
+			claimed.attempt().failure = thrown;
+			record.set(JobRecord.FAILURE, now);
 			record.set(JobRecord.ERROR, thrown.getClass().getName());
 			this.jobs.failed(claimed.lease(), thrown);
 		}
 		else {
 			record.set(JobRecord.SUCCESS, now);
+			record.remove(JobRecord.FAILURE);
 		}
+		this.history.ended(now, thrown != null);
 		new DueTimes(this.job, record, now).ended(this.firing);
 		// A hold that the application has chosen replaces ours, and binds all callers
-		this.keepsIdleLock = this.store.isShared() && this.spec.minHold() == null
+		this.keepsIdleLock = this.store.isShared() && this.spec.minHold() == null && this.spec.formerKeys().isEmpty()
 				&& !this.jobs.template().isToBeKept(claimed.lease());
 		Duration hold = restOfHold(claimed);
 		if (!hold.isZero()) {
@@ -235,7 +368,7 @@ public final class JobRun {
 
 	private CompletableFuture<Boolean> markIdle(Claim claimed) {
 		String owner = claimed.record().text(JobRecord.OWNER);
-		this.keptOwner = owner;
+		claimed.attempt().kept = true;
 		Duration hold = restOfHold(claimed);
 		if (hold.isZero()) {
 			return NOTHING_TO_DO;
@@ -252,12 +385,17 @@ public final class JobRun {
 
 	private CompletableFuture<Boolean> write(Claim claimed) {
 		JobRecord record = claimed.record();
-		long now = now(claimed);
-		DueTimes dueTimes = new DueTimes(this.job, record, now);
-		dueTimes.nextCron().ifPresent((next) -> record.set(JobRecord.NEXT, next));
-		long untilNext = dueTimes.next(now).reduce(now, Math::max) - now;
+		new DueTimes(this.job, record, now(claimed)).nextCron().ifPresent((next) -> record.set(JobRecord.NEXT, next));
 		return this.store.write(record.text(JobRecord.OWNER), claimed.version().incrementAndGet(), record.toString(),
-				SHORTEST_RECORD_TTL.plusMillis(2 * untilNext));
+				recordTtl(claimed));
+	}
+
+	private Duration recordTtl(Claim claimed) {
+		long now = now(claimed);
+		DueTimes dueTimes = new DueTimes(this.job, claimed.record(), now);
+		PlannedTask task = this.firing.source();
+		long planned = (task != null) ? task.nextDue(new Progress(dueTimes, now, true)).orElse(now) : now;
+		return SHORTEST_RECORD_TTL.plusMillis(2 * (dueTimes.next(now).reduce(Math.max(planned, now), Math::max) - now));
 	}
 
 	/**
@@ -267,7 +405,17 @@ public final class JobRun {
 		return claimed.start() + (this.jobs.nanoTime() - claimed.startNanos()) / 1_000_000;
 	}
 
-	private record Claim(LockLease lease, JobRecord record, AtomicLong version, long start, long startNanos) {
+	private record Claim(LockLease lease, JobRecord record, AtomicLong version, long start, long startNanos,
+			Attempt attempt) {
+
+	}
+
+	/**
+	 * What another attempt would find.
+	 */
+	enum Chance {
+
+		OPEN, CLAIMED, BUSY, STORE_FAILS
 
 	}
 

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * The last run of a scheduled job on any instance, and the next one. Times are those of
  * the store's clock.
  *
- * @param name the key of the job's lock, which is the name of a {@code @ScheduledLock}
+ * @param name the key of the job's lock, which is the name of a {@code @ScheduledLock},
+ * or {@code name::key} if it has a key
  * @param outcome {@code running}, {@code succeeded}, {@code failed}, {@code died} (the
  * lock ended before the end of the run was recorded), or {@code none} if there is no
  * record
@@ -29,33 +30,27 @@ public record JobStatus(String name, String outcome, @Nullable String exception,
 		@Nullable Instant lastStart, @Nullable Long durationMillis, @Nullable Instant lastSuccess,
 		@Nullable Instant nextDue, long overdueMillis) {
 
-	/**
-	 * Describe a job.
-	 * @param knownFor for how many milliseconds this instance has known it
-	 */
-	static JobStatus of(String key, Job job, Snapshot snapshot, long knownFor) {
+	static JobStatus of(String key, Snapshot snapshot, OptionalLong nextDue, long overdueMillis) {
 		JobRecord record = new JobRecord(snapshot.text());
 		long now = snapshot.time();
-		boolean locked = !record.has(JobRecord.IDLE) && record.text(JobRecord.OWNER).equals(snapshot.holder());
+		boolean locked = record.isLockedBy(snapshot.holder());
 		OptionalLong start = record.number(JobRecord.START);
 		OptionalLong end = record.number(JobRecord.END);
 		Long duration = (start.isPresent() && (end.isPresent() || locked))
 				? Long.valueOf(end.orElse(now) - start.getAsLong()) : null;
 		LockHolder owner = LockTemplate.describe(record.text(JobRecord.OWNER), null);
-		DueTimes dueTimes = new DueTimes(job, record, now);
-		return new JobStatus(key, outcomeOf(record, locked),
+		return new JobStatus(key, outcome(record, snapshot.holder()),
 				record.has(JobRecord.ERROR) ? record.text(JobRecord.ERROR) : null,
 				(owner != null) ? owner.instance() : null, instant(start), duration,
-				instant(record.number(JobRecord.SUCCESS)), instant(dueTimes.next(now - knownFor).min()),
-				dueTimes.overdue(now - knownFor));
+				instant(record.number(JobRecord.SUCCESS)), instant(nextDue), overdueMillis);
 	}
 
-	private static String outcomeOf(JobRecord record, boolean locked) {
+	static String outcome(JobRecord record, @Nullable String holder) {
 		if (!record.has(JobRecord.START)) {
 			return "none";
 		}
 		if (!record.has(JobRecord.END)) {
-			return locked ? "running" : "died";
+			return record.isLockedBy(holder) ? "running" : "died";
 		}
 		return record.has(JobRecord.ERROR) ? "failed" : "succeeded";
 	}

@@ -1,11 +1,13 @@
 package io.distributedlock.job;
 
 import java.time.Duration;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 import io.distributedlock.LockException;
@@ -13,6 +15,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.JobRecordStore.Snapshot;
 import io.distributedlock.store.LeaseRequest;
@@ -26,8 +29,9 @@ import io.distributedlock.store.LockStore;
  * @param records its records
  * @param key the key of the job's lock
  * @param timeout how long to wait for one reply
+ * @param running tells whether the locks of this instance are running
  */
-record JobStore(LockStore locks, JobRecordStore records, String key, Duration timeout) {
+record JobStore(LockStore locks, JobRecordStore records, String key, Duration timeout, BooleanSupplier running) {
 
 	private static final Executor AFTER_PAUSE = LockTimer.SHARED.after(TimeUnit.MILLISECONDS.toNanos(50));
 
@@ -44,6 +48,16 @@ record JobStore(LockStore locks, JobRecordStore records, String key, Duration ti
 
 	CompletableFuture<Boolean> write(String owner, long version, String text, Duration ttl) {
 		return request(() -> this.records.write(this.key, owner, version, text, ttl));
+	}
+
+	/**
+	 * Ask for the lock once, without the engine.
+	 * @return the fencing token, or empty if the lock was not granted
+	 */
+	CompletableFuture<OptionalLong> tryLock(String owner, Duration ttl) {
+		return request(() -> this.locks.acquire(new LeaseRequest(this.key, owner, ttl), false), System.nanoTime())
+			.thenApply((reply) -> (reply instanceof AcquireReply.Granted granted)
+					? OptionalLong.of(granted.fencingToken()) : OptionalLong.empty());
 	}
 
 	CompletableFuture<Boolean> release(String owner) {
@@ -75,7 +89,7 @@ record JobStore(LockStore locks, JobRecordStore records, String key, Duration ti
 			.exceptionallyCompose((failure) -> {
 				Throwable cause = Futures.unwrap(failure);
 				boolean temporary = cause instanceof LockStoreUnavailableException || cause instanceof TimeoutException;
-				if (temporary && System.nanoTime() - repeatUntil < 0) {
+				if (temporary && System.nanoTime() - repeatUntil < 0 && this.running.getAsBoolean()) {
 					return CompletableFuture.completedFuture(request)
 						.thenComposeAsync((again) -> request(again, repeatUntil), AFTER_PAUSE);
 				}

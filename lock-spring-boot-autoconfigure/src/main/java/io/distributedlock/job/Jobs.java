@@ -4,11 +4,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -21,10 +23,13 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockWarnings;
+import io.distributedlock.OnStoreFailure;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing.Kind;
+import io.distributedlock.job.Firing.Task;
+import io.distributedlock.job.KeyHistory.Report;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LockStore;
 import org.apache.commons.logging.Log;
@@ -34,6 +39,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import org.springframework.scheduling.config.TaskSchedulerRouter;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -56,11 +62,18 @@ public final class Jobs implements AopInfrastructureBean {
 
 	private final LongSupplier nanoTime;
 
-	private final long createdAt;
+	private final Supplier<Duration> gracePeriod;
 
-	private final Map<String, Job> byKey = new ConcurrentSkipListMap<>();
+	private final PlannedTasks tasks = new PlannedTasks();
 
-	private final List<Consumer<String>> keyListeners = new CopyOnWriteArrayList<>();
+	/**
+	 * Stands for all tasks of this instance whose schedules are unknown.
+	 */
+	private final Task unknownTask = new Task(Kind.REPEATED, 0, 0);
+
+	private final Map<String, KnownJob> byName = new ConcurrentSkipListMap<>();
+
+	private final List<Consumer<String>> nameListeners = new CopyOnWriteArrayList<>();
 
 	private final List<BiConsumer<LockLease, Throwable>> failureListeners = new CopyOnWriteArrayList<>();
 
@@ -68,61 +81,97 @@ public final class Jobs implements AopInfrastructureBean {
 
 	private final LockWarnings definitions = new LockWarnings();
 
-	private volatile boolean hasJobs;
+	private volatile @Nullable Runnable restoreScheduler;
 
 	/**
 	 * Create an instance.
 	 * @param operations supplies the locks at their first use
 	 * @param timeout supplies how long to wait for a reply of the store
+	 * @param gracePeriod supplies for how long to try a due time again after a failure of
+	 * the store
 	 * @param nanoTime the monotonic clock
 	 */
-	public Jobs(Supplier<? extends LockOperations> operations, Supplier<Duration> timeout, LongSupplier nanoTime) {
+	public Jobs(Supplier<? extends LockOperations> operations, Supplier<Duration> timeout,
+			Supplier<Duration> gracePeriod, LongSupplier nanoTime) {
 		this.operations = SingletonSupplier.<LockOperations>of(operations::get)::obtain;
 		this.timeout = SingletonSupplier.of(timeout)::obtain;
+		this.gracePeriod = SingletonSupplier.of(gracePeriod)::obtain;
 		this.nanoTime = nanoTime;
-		this.createdAt = nanoTime.getAsLong();
 	}
 
 	/**
-	 * Let the tasks of a registrar know their due times.
+	 * Learn the due times of the tasks of a registrar.
 	 * @param registrar the registrar, with its final scheduler
 	 */
 	public void observe(ScheduledTaskRegistrar registrar) {
 		TaskScheduler scheduler = registrar.getScheduler();
-		if (scheduler != null && this.hasJobs) {
-			registrar.setTaskScheduler(new FiringScheduler(scheduler, this.nanoTime));
+		if (scheduler == null || !this.tasks.hasJobs()) {
+			return;
+		}
+		FiringScheduler observer = new FiringScheduler(scheduler, this.tasks, this.nanoTime);
+		TaskScheduler proxy = observer.withClassOfScheduler();
+		registrar.setTaskScheduler((proxy != null) ? proxy : observer);
+		if (proxy == null && !(scheduler instanceof TaskSchedulerRouter)) {
+			// The application has set this scheduler, and may cast it to its class
+			this.restoreScheduler = () -> {
+				if (observer.equals(registrar.getScheduler())) {
+					registrar.setTaskScheduler(scheduler);
+				}
+			};
+		}
+	}
+
+	/**
+	 * Note that the registrar has scheduled the tasks that it had at the start.
+	 */
+	public void tasksScheduled() {
+		Runnable restore = this.restoreScheduler;
+		if (restore != null) {
+			restore.run();
 		}
 	}
 
 	/**
 	 * Add a job.
-	 * @param key the key of its lock, or null if the job has no single record to show
 	 * @param job the job
+	 * @param beanClass the class of its bean
+	 * @param spec its lock
+	 * @param keyed whether each call has its own key
 	 */
-	public void add(@Nullable String key, Job job) {
-		this.hasJobs = true;
-		if (key == null) {
-			return;
-		}
-		Job first = this.byKey.putIfAbsent(key, job);
+	public void add(Job job, Class<?> beanClass, LockSpec spec, boolean keyed) {
+		// A record belongs to one exclusive lock
+		KnownJob known = (spec.permits() == 1) ? register(keyed ? spec.name() : spec.key(), job, keyed) : null;
+		this.tasks.add(job, beanClass, (task) -> {
+			if (known != null && !keyed) {
+				known.history(spec.key()).addOwn(task);
+			}
+		});
+	}
+
+	private KnownJob register(String name, Job job, boolean keyed) {
+		KnownJob added = new KnownJob(name, job,
+				keyed ? new KeyIndex(() -> Objects.requireNonNull(store(KeyIndex.keyOf(name)))) : null);
+		KnownJob first = this.byName.putIfAbsent(name, added);
 		if (first == null) {
-			this.keyListeners.forEach((listener) -> listener.accept(key));
+			this.nameListeners.forEach((listener) -> listener.accept(name));
+			return added;
 		}
-		else if (!first.method().equals(job.method())) {
-			this.definitions.add("The job '%s'".formatted(LockException.printable(key)),
+		if (!first.job().method().equals(job.method()) && keyed == (first.index() != null)) {
+			this.definitions.add("The job '%s'".formatted(LockException.printable(name)),
 					("%s and %s share its due times, so one of them may never run. Give each its own name. "
 							+ "If they must not overlap, add a common @DistributedLock.")
-						.formatted(first.method(), job.method()));
+						.formatted(first.job().method(), job.method()));
 		}
+		return first;
 	}
 
 	/**
-	 * Tell a listener the key of each present and future job, at least once.
+	 * Tell a listener the name of each present and future job, at least once.
 	 * @param listener the listener
 	 */
-	public void forEachKey(Consumer<String> listener) {
-		this.keyListeners.add(listener);
-		this.byKey.keySet().forEach(listener);
+	public void forEachName(Consumer<String> listener) {
+		this.nameListeners.add(listener);
+		this.byName.keySet().forEach(listener);
 	}
 
 	/**
@@ -136,38 +185,94 @@ public final class Jobs implements AopInfrastructureBean {
 	/**
 	 * Begin an attempt to run a job.
 	 * @param job the job
-	 * @param spec its exclusive lock
+	 * @param spec its lock
 	 * @param firing the cause of the call
-	 * @return the attempt, or null if the store keeps no records
+	 * @param onStoreFailure what the call does if the store fails
+	 * @param single whether this is the only job lock of the call
+	 * @return the attempt, or null if the job can have no record
 	 */
-	public @Nullable JobRun begin(Job job, LockSpec spec, Firing firing) {
-		JobStore store = store(spec.key());
+	public @Nullable JobRun begin(Job job, LockSpec spec, Firing firing, OnStoreFailure onStoreFailure,
+			boolean single) {
+		JobStore store = (single && spec.permits() == 1) ? store(spec.key()) : null;
 		if (store == null) {
+			firing.attempts().markIncomplete();
 			return null;
 		}
-		if (firing.kind() == Kind.UNKNOWN && this.warnings.isFirst("scheduler " + spec.name())) {
-			logger.warn(("The due times of job '%s' are unknown, so an instance that fires late may repeat a run. "
-					+ "Give each SchedulingConfigurer that sets a scheduler an @Order, and declare the job in an auto-configured context.")
+		JobRun run = new JobRun(this, store, job, spec, classify(firing, job, spec), onStoreFailure);
+		if (run.history().called(firing) && this.warnings.isFirst("tasks " + spec.name())) {
+			logger.warn(("Two tasks of this instance call job '%s' for the same due time, so one of them is skipped. "
+					+ "If each has its own work, such as a tenant, set the key of its @ScheduledLock.")
+				.formatted(LockException.printable(spec.key())));
+		}
+		return run;
+	}
+
+	/**
+	 * Decide what a call without a known due time counts as.
+	 */
+	private Firing classify(Firing firing, Job job, LockSpec spec) {
+		Kind kind = firing.kind();
+		if (kind != Kind.UNKNOWN && kind != Kind.REPEATED && kind != Kind.UNCERTAIN) {
+			return firing;
+		}
+		if (job.hasSchedule() && kind == Kind.UNKNOWN) {
+			if (this.warnings.isFirst("scheduler " + spec.name())) {
+				logger.warn(("The due times of job '%s' are unknown, so an instance that fires late may repeat a run. "
+						+ "Give each SchedulingConfigurer that sets a scheduler an @Order, and declare the job in an auto-configured context.")
+					.formatted(spec.name()));
+			}
+			return firing;
+		}
+		// With its own schedule or minHold, a job does not depend on the caller's task
+		boolean independent = job.hasSchedule() || spec.minHold() != null;
+		if (!independent && this.warnings.isFirst("scheduler " + spec.name())) {
+			logger.warn(("Job '%s' is called by a task whose due times are unknown, so several instances may run it "
+					+ "for one due time. Call it on the thread of a @Scheduled method, or of a task that a "
+					+ "SchedulingConfigurer adds to the registrar. With any other scheduler, set its minHold.")
 				.formatted(spec.name()));
 		}
-		return new JobRun(this, store, job, spec, firing);
+		return firing.as((independent || kind == Kind.UNCERTAIN) ? new Task(Kind.BY_HAND, 0, 0, 0) : this.unknownTask);
+	}
+
+	/**
+	 * Try a run again that has not begun, if it has a due time.
+	 */
+	void retry(JobRun run) {
+		Firing firing = run.firing();
+		PlannedTask task = firing.source();
+		Duration grace = this.gracePeriod.get();
+		if (task != null && !grace.isZero()) {
+			firing.attempts().retry(() -> new Retry(this, task, firing, grace)).add(run);
+		}
 	}
 
 	/**
 	 * Read the status of all jobs from the store, and wait for the replies.
-	 * @return the jobs by name; none if the store keeps no records
+	 * @return one status for each key, ordered by job; none if the store keeps no records
 	 * @throws LockStoreException if the store fails
 	 */
 	public List<JobStatus> statuses() {
-		long knownFor = (nanoTime() - this.createdAt) / 1_000_000;
-		List<CompletableFuture<JobStatus>> replies = new ArrayList<>();
-		this.byKey.forEach((key, job) -> {
-			JobStore store = store(key);
-			if (store != null) {
-				replies.add(store.peek().thenApply((snapshot) -> JobStatus.of(key, job, snapshot, knownFor)));
+		return read((job, reports) -> reports).stream().flatMap(List::stream).map(Report::status).toList();
+	}
+
+	/**
+	 * Read all jobs from the store, and wait for the replies.
+	 * @return one summary for each name; none if the store keeps no records
+	 * @throws LockStoreException if the store fails
+	 */
+	public List<JobSummary> summaries() {
+		return read(KnownJob::summary);
+	}
+
+	private <T> List<T> read(BiFunction<KnownJob, List<Report>, T> view) {
+		List<Supplier<T>> replies = new ArrayList<>();
+		this.byName.forEach((name, job) -> {
+			if (store(name) != null) {
+				Supplier<List<Report>> reports = job.read((key) -> Objects.requireNonNull(store(key)));
+				replies.add(() -> view.apply(job, reports.get()));
 			}
 		});
-		return replies.stream().map(Jobs::await).toList();
+		return replies.stream().map(Supplier::get).toList();
 	}
 
 	/**
@@ -205,7 +310,17 @@ public final class Jobs implements AopInfrastructureBean {
 		// A mocked template has no store
 		LockStore locks = (this.operations.get() instanceof LockTemplate template) ? template.store() : null;
 		JobRecordStore records = (locks != null) ? locks.jobRecords() : null;
-		return (locks != null && records != null) ? new JobStore(locks, records, key, this.timeout.get()) : null;
+		return (locks != null && records != null)
+				? new JobStore(locks, records, key, this.timeout.get(), template()::isRunning) : null;
+	}
+
+	@Nullable KnownJob known(LockSpec spec) {
+		KnownJob constant = this.byName.get(spec.key());
+		return (constant != null) ? constant : this.byName.get(spec.name());
+	}
+
+	PlannedTasks tasks() {
+		return this.tasks;
 	}
 
 	LockTemplate template() {

@@ -1,14 +1,12 @@
 package io.distributedlock.metrics;
 
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
-import java.util.Set;
 import java.util.function.ToDoubleFunction;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
-import io.distributedlock.job.JobStatus;
+import io.distributedlock.job.JobSummary;
 import io.distributedlock.job.Jobs;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -18,8 +16,8 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gauges of scheduled jobs. They come from the store, so all instances show the same, and
- * have no value while it fails.
+ * Gauges of scheduled jobs, one set for each name. They come from the store, and have no
+ * value while it fails.
  *
  * @since 0.1.0
  * @hidden
@@ -48,48 +46,42 @@ public final class JobMeters implements MeterBinder {
 
 	@Override
 	public void bindTo(MeterRegistry registry) {
-		this.jobs.forEachKey((key) -> {
-			gauge("distributed.lock.job.last.success", key, JobMeters::lastSuccess).baseUnit("seconds")
+		this.jobs.forEachName((name) -> {
+			gauge("distributed.lock.job.last.success", name, (job) -> job.lastSuccess() / 1000.0).baseUnit("seconds")
 				.description("When the job last succeeded, since 1970")
 				.register(registry);
-			gauge("distributed.lock.job.overdue", key, (status) -> status.overdueMillis() / 1000.0).baseUnit("seconds")
+			gauge("distributed.lock.job.overdue", name, (job) -> job.overdueMillis() / 1000.0).baseUnit("seconds")
 				.description("For how long a due run has been missing")
 				.register(registry);
-			gauge("distributed.lock.job.failed", key,
-					(status) -> Set.of("failed", "died").contains(status.outcome()) ? 1 : 0)
-				.description("1 if the last run has failed or died")
+			gauge("distributed.lock.job.failed", name, (job) -> job.failing() ? 1 : 0)
+				.description("1 from a run that has failed or died until the next success")
 				.register(registry);
 		});
 	}
 
-	private static double lastSuccess(JobStatus status) {
-		Instant time = status.lastSuccess();
-		return (time != null) ? time.toEpochMilli() / 1000.0 : 0;
-	}
-
-	private Gauge.Builder<?> gauge(String name, String key, ToDoubleFunction<JobStatus> value) {
+	private Gauge.Builder<?> gauge(String meter, String name, ToDoubleFunction<JobSummary> value) {
 		return Gauge
-			.builder(name,
-					() -> statuses().stream()
-						.filter((status) -> status.name().equals(key))
+			.builder(meter,
+					() -> summaries().stream()
+						.filter((job) -> job.name().equals(name))
 						.mapToDouble(value)
 						.findAny()
 						.orElse(Double.NaN))
-			.tag("name", key);
+			.tag("name", name);
 	}
 
-	private List<JobStatus> statuses() {
+	private List<JobSummary> summaries() {
 		Reading reading = this.last;
 		if (reading == null || System.nanoTime() - reading.endedAt() > FRESH) {
 			reading = new Reading(read(), System.nanoTime());
 			this.last = reading;
 		}
-		return reading.statuses();
+		return reading.summaries();
 	}
 
-	private List<JobStatus> read() {
+	private List<JobSummary> read() {
 		try {
-			return this.jobs.statuses();
+			return this.jobs.summaries();
 		}
 		catch (LockException ex) {
 			logger.debug("The gauges of jobs have no value", ex);
@@ -97,7 +89,7 @@ public final class JobMeters implements MeterBinder {
 		}
 	}
 
-	private record Reading(List<JobStatus> statuses, long endedAt) {
+	private record Reading(List<JobSummary> summaries, long endedAt) {
 
 	}
 

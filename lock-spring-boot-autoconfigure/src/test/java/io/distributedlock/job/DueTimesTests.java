@@ -4,6 +4,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.LongStream;
 
@@ -65,7 +66,7 @@ class DueTimesTests {
 			assertThat(List.of(cron(minute + error, minute), cron(minute + error, minute))).containsExactly(true,
 					false);
 		}
-		assertThat(at(200 + error).claim(new Firing(new Task(Kind.CRON, 0, 0), time(0), () -> time(200)))).isFalse();
+		assertThat(at(200 + error).claim(firing(new Task(Kind.CRON, 0, 0), time(0), () -> time(200)))).isFalse();
 		assertThat(this.record.toString()).hasSizeLessThan(600);
 	}
 
@@ -91,25 +92,6 @@ class DueTimesTests {
 	}
 
 	@Test
-	@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
-	void cronJobIsOverdueFromTheFirstMissedTimeOfItsPresentSchedule() {
-		assertThat(at(359).overdue(time(0))).isZero();
-		assertThat(at(370).overdue(time(0))).isEqualTo(10 * MINUTE);
-		this.record.set(JobRecord.NEXT, time(120));
-		assertThat(at(380).overdue(time(375))).isEqualTo(20 * MINUTE);
-	}
-
-	@Test
-	@Scheduled(fixedRate = 60 * MINUTE)
-	@Scheduled(fixedDelay = Long.MAX_VALUE)
-	void jobWithAnIntervalIsOverdueWhenEveryInstanceShouldHaveFired() {
-		rate(new Task(Kind.RATE, 0, 60 * MINUTE), 0, 0);
-		assertThat(at(5).next(time(5)).min()).hasValue(time(60));
-		assertThat(at(119).overdue(time(5))).isZero();
-		assertThat(at(130).overdue(time(5))).isEqualTo(10 * MINUTE);
-	}
-
-	@Test
 	@Scheduled(cron = "0 * * * * *")
 	void unreadableValuesAreIgnoredAndUnknownOnesKept() {
 		this.record = new JobRecord("cron=x,,99999999999999999999 floor= = later=version");
@@ -123,8 +105,9 @@ class DueTimesTests {
 		// The timer fires a millisecond before the time of day is due
 		ManualScheduler scheduler = new ManualScheduler(() -> Instant.ofEpochMilli(time(minute.get()) - minute.get()));
 		List<Long> due = new ArrayList<>();
-		new FiringScheduler(scheduler, () -> minute.get() * (MINUTE + 1) * 1_000_000)
-			.schedule(() -> due.add(Firing.current().due()), new CronTrigger("0 * * * * *"));
+		TriggeredTask task = new TriggeredTask(TaskCode.of(() -> due.add(Firing.current(null).due())), scheduler,
+				new CronTrigger("0 * * * * *"), () -> minute.get() * (MINUTE + 1) * 1_000_000);
+		scheduler.schedule(task.wrapped(), task.trigger());
 		ManualScheduler.Entry entry = scheduler.entries.get(0);
 		minute.set(1);
 		entry.planNext();
@@ -138,23 +121,26 @@ class DueTimesTests {
 	@Scheduled(cron = "0 * * * * *")
 	void holdOfALateOrEarlyCronRunEndsBeforeTheNext() {
 		assertThat(LongStream.of(-2000, 0, 50_000)
-			.map((late) -> this.job.hold(new Firing(new Task(Kind.CRON, 0, 0), MIDNIGHT, () -> MIDNIGHT + late))))
+			.map((late) -> this.job.hold(firing(new Task(Kind.CRON, 0, 0), MIDNIGHT, () -> MIDNIGHT + late))))
 			.containsExactly(31_000L, 30_000L, 5000L);
 	}
 
 	@Test
 	@Scheduled(fixedRate = 10 * MINUTE)
 	void holdOfALateRunAtAFixedRateEndsBeforeTheNext() {
-		assertThat(this.job.hold(new Firing(new Task(Kind.RATE, 0, 10 * MINUTE), 0, () -> 16 * MINUTE)))
-			.isEqualTo(216_000);
+		assertThat(this.job.hold(firing(new Task(Kind.RATE, 0, 10 * MINUTE), 0, () -> 16 * MINUTE))).isEqualTo(216_000);
 	}
 
 	private boolean cron(long store, long due) {
-		return at(store).claim(new Firing(new Task(Kind.CRON, 0, 0), time(due), () -> time(due)));
+		return at(store).claim(firing(new Task(Kind.CRON, 0, 0), time(due), () -> time(due)));
 	}
 
 	private boolean rate(Task task, long due, long late) {
-		return at(due + late).claim(new Firing(task, due * MINUTE, () -> (due + late) * MINUTE));
+		return at(due + late).claim(firing(task, due * MINUTE, () -> (due + late) * MINUTE));
+	}
+
+	private static Firing firing(Task task, long due, LongSupplier clock) {
+		return new Firing(task, due, clock, null, null);
 	}
 
 	private DueTimes at(long minute) {

@@ -18,8 +18,11 @@ import java.util.function.UnaryOperator;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.OnStoreFailure;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.job.Firing.Kind;
+import io.distributedlock.job.Firing.Task;
 import io.distributedlock.memory.TimedMemoryLocks;
 import io.distributedlock.store.LockStore;
 import org.junit.jupiter.api.AutoClose;
@@ -66,7 +69,8 @@ class JobSimulationIntegrationTests {
 					? "simulated" : method.invoke(this.memory, arguments)),
 			LockSettings.defaults());
 
-	private final Jobs jobs = new Jobs(() -> this.locks, () -> Duration.ofMinutes(1), this::nanoTime);
+	private final Jobs jobs = new Jobs(() -> this.locks, () -> Duration.ofMinutes(1), () -> Duration.ZERO,
+			this::nanoTime);
 
 	private final List<Instant> ran = new ArrayList<>();
 
@@ -143,12 +147,16 @@ class JobSimulationIntegrationTests {
 			this.job = job;
 			this.delay = delay;
 			ManualScheduler manual = new ManualScheduler(() -> Instant.ofEpochMilli(this.world.now + this.skew));
-			FiringScheduler scheduler = new FiringScheduler(manual, this.world::nanoTime);
+			TaskCode code = TaskCode.of(this::fire);
 			if (delay) {
-				scheduler.scheduleWithFixedDelay(this::fire, Instant.EPOCH, Duration.ofMillis(PERIOD));
+				PlannedTask task = new PeriodicTask(code, manual, new Task(Kind.DELAY, 0, PERIOD), Duration.ZERO,
+						this.world::nanoTime);
+				manual.scheduleWithFixedDelay(task.wrapped(), Instant.EPOCH, Duration.ofMillis(PERIOD));
 			}
 			else {
-				scheduler.schedule(this::fire, new CronTrigger("0 * * * * *", ZoneId.of("Europe/Vienna")));
+				TriggeredTask task = new TriggeredTask(code, manual,
+						new CronTrigger("0 * * * * *", ZoneId.of("Europe/Vienna")), this.world::nanoTime);
+				manual.schedule(task.wrapped(), task.trigger());
 			}
 			this.entry = manual.entries.get(0);
 		}
@@ -159,7 +167,7 @@ class JobSimulationIntegrationTests {
 		}
 
 		private void fire() {
-			JobRun run = this.world.jobs.begin(this.job, SPEC, Firing.current());
+			JobRun run = this.world.jobs.begin(this.job, SPEC, Firing.current(null), OnStoreFailure.THROW, true);
 			boolean idle = !this.world.busy;
 			int runs = this.world.ran.size();
 			if (succeeds(run.prepare())) {

@@ -31,10 +31,8 @@ record JobCall(LockedCall call, @Nullable JobRun run) {
 			Job job = call.definitions().get(i).job();
 			if (job != null) {
 				LockSpec spec = specs.get(i);
-				run = (jobs != null && single && spec.permits() == 1 && spec.formerKeys().isEmpty())
-						? jobs.begin(job, spec, firing) : null;
-				// A fair lease is not passed on, so each run has its own owner token
-				specs.set(i, (run != null) ? spec.withFair(true) : job.withHold(spec, firing));
+				run = (jobs != null) ? jobs.begin(job, spec, firing, call.method().onStoreFailure(), single) : null;
+				specs.set(i, (run != null) ? run.spec() : job.withHold(spec, firing));
 			}
 		}
 		return new JobCall(new LockedCall(call.method(), specs, call.definitions()), run);

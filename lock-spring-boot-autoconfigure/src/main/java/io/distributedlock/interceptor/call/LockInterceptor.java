@@ -105,10 +105,11 @@ public final class LockInterceptor implements MethodInterceptor {
 	 * Let each subscription to the result of a job carry its {@link Firing} to the
 	 * interceptor, which may run on another thread.
 	 * @param result the result of the job
+	 * @param jobs the jobs of the application context
 	 * @return its replacement, or the same result if it is no publisher
 	 */
-	public static @Nullable Object captureFirings(@Nullable Object result) {
-		return LockedResult.REACTOR_PRESENT ? ReactiveFirings.capture(result) : result;
+	public static @Nullable Object captureFirings(@Nullable Object result, Jobs jobs) {
+		return LockedResult.REACTOR_PRESENT ? ReactiveFirings.capture(result, jobs) : result;
 	}
 
 	@Override
@@ -126,9 +127,9 @@ public final class LockInterceptor implements MethodInterceptor {
 		if (!method.isJob()) {
 			return run(invocation, call, this.steps);
 		}
-		JobCall job = JobCall.of(call, this.jobs, Firing.current());
-		// The due time belongs to this job, not to those that it calls
-		try (Firing.Scope ignored = Firing.BY_HAND.enter()) {
+		Firing firing = Firing.current(this.jobs);
+		JobCall job = JobCall.of(call, this.jobs, firing);
+		try (Firing.Scope ignored = firing.inside().enter()) {
 			return run(invocation, job.call(), (job.run() != null)
 					? new JobSteps(this.lockOperations, job.run(), this.jobCompletions) : this.steps);
 		}

@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
+import io.distributedlock.job.Firing;
 import io.distributedlock.job.JobRun;
 import io.distributedlock.job.Jobs;
 import org.aopalliance.intercept.MethodInvocation;
@@ -61,10 +62,12 @@ final class PublisherExecution {
 
 	private Publisher<Object> job(MethodInvocation invocation, LockedCall call) {
 		Flux<Object> runs = Flux.deferContextual((context) -> {
-			JobCall job = JobCall.of(call, this.jobs, ReactiveFirings.of(context));
-			return Flux.from((job.run() != null) ? recorded(invocation, job.call(), job.run(), context)
-					: locked(invocation, job.call()))
-				.contextWrite(ReactiveFirings::inside);
+			Firing firing = ReactiveFirings.of(context, this.jobs);
+			JobCall job = JobCall.of(call, this.jobs, firing);
+			return Flux
+				.from((job.run() != null) ? recorded(invocation, job.call(), job.run(), context)
+						: locked(invocation, job.call()))
+				.contextWrite((outer) -> ReactiveFirings.inside(outer, firing));
 		});
 		return call.method().result().many() ? runs : runs.singleOrEmpty();
 	}

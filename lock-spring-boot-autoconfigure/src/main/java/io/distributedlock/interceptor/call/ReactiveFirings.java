@@ -1,6 +1,10 @@
 package io.distributedlock.interceptor.call;
 
+import java.util.function.UnaryOperator;
+
+import io.distributedlock.job.DueTime;
 import io.distributedlock.job.Firing;
+import io.distributedlock.job.Jobs;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -17,27 +21,23 @@ final class ReactiveFirings {
 	private ReactiveFirings() {
 	}
 
-	static @Nullable Object capture(@Nullable Object result) {
+	static @Nullable Object capture(@Nullable Object result, Jobs jobs) {
+		UnaryOperator<Context> remember = (context) -> context.put(Firing.class, of(context, jobs));
 		if (result instanceof Mono<?> mono) {
-			return mono.contextWrite(ReactiveFirings::remember);
+			return mono.contextWrite(remember);
 		}
-		return (result instanceof Flux<?> flux) ? flux.contextWrite(ReactiveFirings::remember) : result;
+		return (result instanceof Flux<?> flux) ? flux.contextWrite(remember) : result;
 	}
 
-	private static Context remember(Context context) {
-		return context.put(Firing.class, of(context));
-	}
-
-	static Firing of(ContextView context) {
-		return context.<Firing>getOrEmpty(Firing.class).orElseGet(Firing::current);
+	static Firing of(ContextView context, @Nullable Jobs jobs) {
+		return context.<Firing>getOrEmpty(Firing.class).map(Firing::forCall).orElseGet(() -> Firing.current(jobs));
 	}
 
 	/**
-	 * Return the context for the body of a job, whose calls of other jobs are calls by
-	 * hand.
+	 * Return the context for the body of a job.
 	 */
-	static Context inside(Context context) {
-		return context.put(Firing.class, Firing.BY_HAND);
+	static Context inside(Context context, Firing firing) {
+		return context.put(Firing.class, firing.inside()).putNonNull(DueTime.CONTEXT_KEY, firing.dueTime());
 	}
 
 }

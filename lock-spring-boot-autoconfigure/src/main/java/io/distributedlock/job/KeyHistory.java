@@ -1,0 +1,195 @@
+package io.distributedlock.job;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+import io.distributedlock.job.Firing.Kind;
+import io.distributedlock.store.JobRecordStore.Snapshot;
+
+/**
+ * What this instance knows of one key of a job: the tasks that run it, and the last runs
+ * that it has made or seen. The latter stand in for a record that the store has lost.
+ * Times are milliseconds since 1970, and 0 if there is none.
+ */
+final class KeyHistory {
+
+	private static final int MAX_TASKS = 32;
+
+	private final String key;
+
+	private final Job job;
+
+	private final Map<PlannedTask, Caller> tasks = new ConcurrentHashMap<>();
+
+	private long settled;
+
+	private long success;
+
+	private boolean failing;
+
+	/**
+	 * The due time of the last call, unless that call has seen it claimed.
+	 */
+	private long missed;
+
+	/**
+	 * The last due time at which the lock was busy.
+	 */
+	private long busy;
+
+	KeyHistory(String key, Job job) {
+		this.key = key;
+		this.job = job;
+	}
+
+	String key() {
+		return this.key;
+	}
+
+	/**
+	 * Add a task that runs this key at each execution.
+	 */
+	void addOwn(PlannedTask task) {
+		add(task, new Caller(true, Kind.UNKNOWN, 0));
+	}
+
+	private void add(PlannedTask task, Caller caller) {
+		this.tasks.keySet().removeIf(PlannedTask::hasEnded);
+		if (task.repeats() && (this.tasks.size() < MAX_TASKS || this.tasks.containsKey(task))) {
+			this.tasks.merge(task, caller, (old, now) -> new Caller(old.own(), now.kind(), now.due()));
+		}
+	}
+
+	/**
+	 * Note a call.
+	 * @return whether another task of this instance has asked for the same due time
+	 */
+	@SuppressWarnings("ReferenceEquality")
+	boolean called(Firing firing) {
+		PlannedTask task = firing.source();
+		if (task == null) {
+			return false;
+		}
+		synchronized (this) {
+			this.missed = dueTime(firing);
+		}
+		add(task, new Caller(false, firing.kind(), firing.due()));
+		return this.tasks.entrySet()
+			.stream()
+			.anyMatch((other) -> other.getKey() != task && other.getValue().competesWith(firing)
+					&& !other.getKey().code().isSameMethodAs(task.code()));
+	}
+
+	/**
+	 * Note that this or another instance has claimed the due time of a firing.
+	 * @param now the time by the clock of the store
+	 */
+	synchronized void claimed(Firing firing, long now) {
+		this.settled = Math.max(this.settled, (firing.kind() == Kind.CRON) ? firing.due() : now);
+		this.missed = 0;
+	}
+
+	synchronized void foundBusy(Firing firing) {
+		this.busy = Math.max(this.busy, dueTime(firing));
+	}
+
+	private static long dueTime(Firing firing) {
+		Instant due = firing.dueTime();
+		return (due != null && firing.source() != null) ? due.toEpochMilli() : 0;
+	}
+
+	synchronized void ended(long now, boolean failed) {
+		this.settled = Math.max(this.settled, now);
+		this.success = failed ? this.success : now;
+		this.failing = failed;
+	}
+
+	/**
+	 * Return whether the key has not been called for so long that its record may have
+	 * expired.
+	 */
+	synchronized boolean isAbandoned(long now) {
+		return this.settled > 0 && now - Math.max(this.settled, this.missed) >= JobRun.SHORTEST_RECORD_TTL.toMillis();
+	}
+
+	synchronized boolean isFailing() {
+		return this.failing;
+	}
+
+	/**
+	 * Describe the key, and remember what its record says.
+	 */
+	Report report(Snapshot snapshot) {
+		JobRecord record = new JobRecord(snapshot.text());
+		DueTimes dueTimes = new DueTimes(this.job, record, snapshot.time());
+		String outcome = JobStatus.outcome(record, snapshot.holder());
+		Progress progress;
+		boolean excused;
+		boolean failed;
+		long lastSuccess;
+		synchronized (this) {
+			this.settled = dueTimes.settled(this.settled);
+			this.success = record.number(JobRecord.SUCCESS).orElse(this.success);
+			this.failing = record.isFailing(snapshot.holder()) || (this.failing && !record.has(JobRecord.SUCCESS));
+			// Without a record, a lock that was busy for a while is the only trace of a
+			// run
+			boolean lost = !record.has(JobRecord.START) && snapshot.holder() == null;
+			progress = new Progress(dueTimes, Math.max(this.settled, lost ? this.busy : 0), outcome.equals("running"));
+			excused = !progress.running() && this.missed <= progress.settled();
+			failed = this.failing;
+			lastSuccess = this.success;
+		}
+		List<PlannedTask> live = this.tasks.keySet().stream().filter((task) -> !task.hasEnded()).toList();
+		LongStream next = live.isEmpty() ? dueTimes.next(snapshot.time())
+				: live.stream().flatMapToLong((task) -> task.nextDue(progress).stream());
+		long missing = live.stream()
+			.flatMapToLong((task) -> firstMissing(task, progress, excused).stream())
+			.reduce(snapshot.time(), Math::min);
+		return new Report(JobStatus.of(this.key, snapshot, next.min(), snapshot.time() - missing), failed, lastSuccess);
+	}
+
+	/**
+	 * A task in code need not call the job at each execution, and a loop may not have
+	 * reached this key yet. So unless a call has failed to run or a run is too long, such
+	 * a task owes only the executions that have not begun.
+	 */
+	private OptionalLong firstMissing(PlannedTask task, Progress progress, boolean excused) {
+		OptionalLong missing = task.firstMissing(progress);
+		if (!excused || missing.isEmpty() || Stream.ofNullable(this.tasks.get(task)).anyMatch(Caller::own)) {
+			return missing;
+		}
+		return task.firstPending(progress.now()).stream().map((due) -> Math.max(due, missing.getAsLong())).findAny();
+	}
+
+	/**
+	 * The state of a key.
+	 *
+	 * @param status what the endpoint shows
+	 * @param failing whether a run has failed or died, and none has succeeded since
+	 * @param lastSuccess the end of the last successful run, or 0 if none is known
+	 */
+	record Report(JobStatus status, boolean failing, long lastSuccess) {
+
+	}
+
+	/**
+	 * A task with its last call.
+	 *
+	 * @param own whether it is a schedule of the job's own method
+	 * @param kind the kind of the call
+	 * @param due its due time
+	 */
+	private record Caller(boolean own, Kind kind, long due) {
+
+		boolean competesWith(Firing firing) {
+			return this.kind == firing.kind() && (this.kind != Kind.CRON || this.due == firing.due());
+		}
+
+	}
+
+}

@@ -1,0 +1,131 @@
+package io.distributedlock.job;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+import io.distributedlock.job.KeyHistory.Report;
+import io.distributedlock.store.JobRecordStore.Snapshot;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A job as the endpoint and the gauges show it: one name with its keys.
+ */
+final class KnownJob {
+
+	/**
+	 * How many keys of one job are remembered, and read for one report.
+	 */
+	static final int MAX_KEYS = 1000;
+
+	private final String name;
+
+	private final Job job;
+
+	private final @Nullable KeyIndex index;
+
+	/**
+	 * The keys, beginning with the one that was not called for the longest time.
+	 */
+	private final Map<String, KeyHistory> keys = new LinkedHashMap<>(16, 0.75f, true);
+
+	/**
+	 * Create a job.
+	 * @param name the name, or the whole key if that is constant
+	 * @param index the list of its keys in the store, or null if the key is constant
+	 */
+	KnownJob(String name, Job job, @Nullable KeyIndex index) {
+		this.name = name;
+		this.job = job;
+		this.index = index;
+		if (index == null) {
+			this.keys.put(name, new KeyHistory(name, job));
+		}
+	}
+
+	Job job() {
+		return this.job;
+	}
+
+	@Nullable KeyIndex index() {
+		return this.index;
+	}
+
+	synchronized KeyHistory history(String key) {
+		KeyHistory history = this.keys.get(key);
+		if (history == null) {
+			if (this.keys.size() >= MAX_KEYS) {
+				// A failure must stay visible among any number of healthy keys
+				Collection<KeyHistory> all = this.keys.values();
+				this.keys.remove(all.stream()
+					.filter((each) -> !each.isFailing())
+					.findFirst()
+					.orElse(all.iterator().next())
+					.key());
+			}
+			history = new KeyHistory(key, this.job);
+			this.keys.put(key, history);
+		}
+		return history;
+	}
+
+	synchronized List<KeyHistory> histories() {
+		return List.copyOf(this.keys.values());
+	}
+
+	/**
+	 * Begin to read the state of the keys that this or another instance has run.
+	 * @param stores gives the store for a key
+	 * @return waits for the replies, and gives the reports ordered by key. The threads of
+	 * the store must not make them, because that asks the scheduler
+	 */
+	Supplier<List<Report>> read(Function<String, JobStore> stores) {
+		Map<String, KeyHistory> own = histories().stream()
+			.collect(Collectors.toMap(KeyHistory::key, Function.identity()));
+		CompletableFuture<Set<String>> listed = (this.index != null) ? this.index.read()
+				: CompletableFuture.completedFuture(Set.of());
+		CompletableFuture<Map<String, CompletableFuture<Snapshot>>> replies = listed.thenApply((others) -> {
+			Map<String, CompletableFuture<Snapshot>> byKey = new TreeMap<>();
+			Stream.concat(own.keySet().stream(), others.stream())
+				.distinct()
+				.limit(MAX_KEYS)
+				.forEach((key) -> byKey.put(key, stores.apply(key).peek()));
+			return byKey;
+		});
+		return () -> {
+			List<Report> reports = new ArrayList<>();
+			Jobs.await(replies).forEach((key, reply) -> {
+				Snapshot snapshot = Jobs.await(reply);
+				KeyHistory history = own.get(key);
+				if (history != null && snapshot.text().isEmpty() && this.index != null
+						&& history.isAbandoned(snapshot.time())) {
+					forget(key);
+				}
+				else if (history != null || !snapshot.text().isEmpty()) {
+					reports.add(((history != null) ? history : new KeyHistory(key, this.job)).report(snapshot));
+				}
+			});
+			return reports;
+		};
+	}
+
+	private synchronized void forget(String key) {
+		this.keys.remove(key);
+	}
+
+	JobSummary summary(List<Report> reports) {
+		return new JobSummary(this.name, reports.stream().mapToLong(Report::lastSuccess).max().orElse(0),
+				reports.stream().mapToLong((report) -> report.status().overdueMillis()).max().orElse(0),
+				reports.stream().anyMatch(Report::failing));
+	}
+
+}

@@ -1,0 +1,172 @@
+package io.distributedlock.job;
+
+import java.util.OptionalLong;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+
+import io.distributedlock.job.Firing.Kind;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.scheduling.TaskScheduler;
+
+/**
+ * A task of the registrar, with the executions that its scheduler has planned. This class
+ * stands for a one-time task, which has no due time that instances share. Its subclasses
+ * stand for tasks that repeat.
+ */
+class PlannedTask {
+
+	private final TaskCode code;
+
+	private final TaskScheduler scheduler;
+
+	private volatile @Nullable ScheduledFuture<?> future;
+
+	private volatile @Nullable Execution latest;
+
+	PlannedTask(TaskCode code, TaskScheduler scheduler) {
+		this.code = code;
+		this.scheduler = scheduler;
+	}
+
+	final TaskCode code() {
+		return this.code;
+	}
+
+	final TaskScheduler scheduler() {
+		return this.scheduler;
+	}
+
+	final void scheduled(@Nullable ScheduledFuture<?> future) {
+		this.future = future;
+	}
+
+	/**
+	 * Return the task for the scheduler if each execution must bind its firing.
+	 */
+	final Runnable wrapped() {
+		return this.code.replacedBy(() -> {
+			Firing firing = take();
+			this.latest = new Execution(firing, Thread.currentThread());
+			execute(firing);
+		});
+	}
+
+	final void execute(Firing firing) {
+		try (Firing.Scope ignored = firing.enter()) {
+			this.code.task().run();
+		}
+	}
+
+	/**
+	 * Return the firing of the current thread, which is in the code of this task.
+	 * @param handedOver whether the scheduler has already planned the next execution
+	 * @return the same firing for all calls of one execution, or null if the scheduler is
+	 * not executing the task
+	 */
+	@SuppressWarnings("ReferenceEquality")
+	final @Nullable Firing firing(boolean handedOver) {
+		Firing firing = executing(handedOver);
+		if (firing == null || firing.kind() == Kind.BY_HAND) {
+			return firing;
+		}
+		Execution known = this.latest;
+		if (known != null && known.thread() == Thread.currentThread() && known.isDueAt(firing.due())) {
+			return known.firing();
+		}
+		this.latest = new Execution(firing, Thread.currentThread());
+		return firing;
+	}
+
+	/**
+	 * Return whether the execution for a due time is known to have begun.
+	 */
+	final boolean hasBegun(long due) {
+		Execution known = this.latest;
+		return known != null && known.isDueAt(due);
+	}
+
+	/**
+	 * Return in how many milliseconds the scheduler will begin the next execution. It is
+	 * not positive while the scheduler is late, or waits for the end of an execution.
+	 */
+	final OptionalLong delay() {
+		ScheduledFuture<?> planned = this.future;
+		return (planned != null) ? OptionalLong.of(planned.getDelay(TimeUnit.MILLISECONDS)) : OptionalLong.empty();
+	}
+
+	final boolean isExecuting() {
+		return !hasEnded() && delay().orElse(1) <= 0;
+	}
+
+	final boolean isCancelled() {
+		ScheduledFuture<?> planned = this.future;
+		return planned != null && planned.isCancelled();
+	}
+
+	final boolean hasEnded() {
+		ScheduledFuture<?> planned = this.future;
+		return planned != null && planned.isDone();
+	}
+
+	boolean repeats() {
+		return false;
+	}
+
+	/**
+	 * Return the firing of an execution that begins now.
+	 */
+	Firing take() {
+		return Firing.withoutDueTime(Kind.BY_HAND);
+	}
+
+	/**
+	 * Return a new firing for the execution that is in progress, or null if there is
+	 * none.
+	 */
+	@Nullable Firing executing(boolean handedOver) {
+		return (handedOver || delay().orElse(0) <= 0) ? take() : null;
+	}
+
+	/**
+	 * Return in how many milliseconds the due time after that of a firing comes, if that
+	 * is known. It is not positive once that time has come.
+	 */
+	OptionalLong untilNext(Firing firing) {
+		return OptionalLong.empty();
+	}
+
+	/**
+	 * Return when the next run of a job is due.
+	 */
+	OptionalLong nextDue(Progress progress) {
+		return OptionalLong.empty();
+	}
+
+	/**
+	 * Return the first time at which this task should have run a job, or will have to.
+	 */
+	OptionalLong firstMissing(Progress progress) {
+		return OptionalLong.empty();
+	}
+
+	/**
+	 * Return the due time of the first execution that is not known to have begun.
+	 * @param now the time by the clock of the store
+	 */
+	OptionalLong firstPending(long now) {
+		return OptionalLong.empty();
+	}
+
+	private record Execution(Firing firing, Thread thread) {
+
+		/**
+		 * Due times that are measured, and not planned, differ a little at each reading.
+		 */
+		boolean isDueAt(long due) {
+			return Math.abs(due - this.firing.due()) <= this.firing.task().interval() / 2;
+		}
+
+	}
+
+}

@@ -1,0 +1,138 @@
+package io.distributedlock.job;
+
+import java.lang.StackWalker.StackFrame;
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+
+import io.distributedlock.job.Firing.Kind;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connects the calls of jobs with the tasks of the registrar, because Spring does not
+ * tell a task when it was due.
+ * <p>
+ * The task of a job's own {@code @Scheduled} is wrapped, and binds its {@link Firing} to
+ * the thread. Other tasks reach the scheduler as they are. If one of them calls a job,
+ * the {@link SchedulerStack} shows which one it is. That fails for tasks with the same
+ * code, such as one lambda for each tenant. So an application with a job that is
+ * scheduled in code has all but the first of those wrapped, too.
+ */
+final class PlannedTasks {
+
+	/**
+	 * For the name of each {@code @Scheduled} job method, what to tell of its tasks.
+	 */
+	private final Map<String, Consumer<PlannedTask>> jobMethods = new ConcurrentHashMap<>();
+
+	/**
+	 * The tasks that are not wrapped, by the method in which they begin.
+	 */
+	private final Map<Method, Set<PlannedTask>> untouched = new ConcurrentHashMap<>();
+
+	private volatile boolean hasJobs;
+
+	private volatile boolean hasJobsInCode;
+
+	void add(Job job, Class<?> beanClass, Consumer<PlannedTask> listener) {
+		this.hasJobs = true;
+		if (job.hasSchedule()) {
+			this.jobMethods.put(beanClass.getName() + simpleName(job.method()), listener);
+			this.jobMethods.putIfAbsent(job.method(), listener);
+		}
+		else {
+			this.hasJobsInCode = true;
+		}
+	}
+
+	boolean hasJobs() {
+		return this.hasJobs;
+	}
+
+	/**
+	 * Add a task that is about to be scheduled.
+	 * @return what to pass to the scheduler
+	 */
+	Runnable add(PlannedTask task) {
+		TaskCode code = task.code();
+		String method = code.methodName();
+		Consumer<PlannedTask> job = (method != null) ? this.jobMethods.get(method) : null;
+		if (job != null) {
+			job.accept(task);
+			return task.wrapped();
+		}
+		// The name of a reactive task has the class of the proxy, which may be any class
+		if (method != null && code.isReactive() && method.contains("$Proxy")
+				&& this.jobMethods.keySet().stream().anyMatch((name) -> name.endsWith(simpleName(method)))) {
+			return task.wrapped();
+		}
+		Set<PlannedTask> alike = this.untouched.computeIfAbsent(code.entry(), (entry) -> ConcurrentHashMap.newKeySet());
+		alike.removeIf(PlannedTask::hasEnded);
+		if (this.hasJobsInCode && (!alike.isEmpty() || !code.isKnown())) {
+			return task.wrapped();
+		}
+		// A one-time task in code looks like a call by hand anyway
+		if (task.repeats() || method != null) {
+			alike.add(task);
+		}
+		return code.task();
+	}
+
+	/**
+	 * Forget a task that the scheduler has refused.
+	 */
+	void remove(PlannedTask task) {
+		Set<PlannedTask> alike = this.untouched.get(task.code().entry());
+		if (alike != null) {
+			alike.remove(task);
+		}
+	}
+
+	private static String simpleName(String method) {
+		return method.substring(method.lastIndexOf('.'));
+	}
+
+	/**
+	 * Return the cause of a call on a thread to which no firing is bound.
+	 */
+	Firing firing(SchedulerStack stack) {
+		Firing firing = ofUntouchedTask(stack);
+		if (firing == null) {
+			Kind kind = stack.kind(() -> all().stream().anyMatch(PlannedTask::isExecuting));
+			return Firing.withoutDueTime(kind);
+		}
+		if (firing.kind() != Kind.BY_HAND && stack.endsWithExecution()) {
+			// Later calls keep this due time, even if the next execution has begun
+			firing.enter();
+		}
+		return firing;
+	}
+
+	private @Nullable Firing ofUntouchedTask(SchedulerStack stack) {
+		StackFrame entry = stack.entry();
+		if (entry == null) {
+			return null;
+		}
+		List<Firing> firings = all().stream()
+			.filter((task) -> task.code().isEnteredAt(entry))
+			.<Firing>mapMulti((task, found) -> {
+				Firing firing = task.firing(stack.isHandedOver());
+				if (firing != null) {
+					found.accept(firing);
+				}
+			})
+			.toList();
+		boolean certain = firings.size() == 1 || (!firings.isEmpty() && firings.stream()
+			.allMatch((each) -> each.kind() == Kind.CRON && Objects.equals(each.dueTime(), firings.get(0).dueTime())));
+		return certain ? firings.get(0) : null;
+	}
+
+	private List<PlannedTask> all() {
+		return this.untouched.values().stream().flatMap(Set::stream).toList();
+	}
+
+}

@@ -1,0 +1,127 @@
+package io.distributedlock.job;
+
+import java.lang.StackWalker.Option;
+import java.lang.StackWalker.StackFrame;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+
+import io.distributedlock.job.Firing.Kind;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.scheduling.support.DelegatingErrorHandlingRunnable;
+import org.springframework.scheduling.support.ScheduledMethodRunnable;
+
+/**
+ * What the stack of a thread says about the scheduled task that it executes. The tasks of
+ * the application are not wrapped, so nothing else connects a thread with its task.
+ */
+final class SchedulerStack {
+
+	// The class of a lambda is hidden
+	private static final StackWalker WALKER = StackWalker
+		.getInstance(Set.of(Option.RETAIN_CLASS_REFERENCE, Option.SHOW_HIDDEN_FRAMES));
+
+	private static final String METHOD = ScheduledMethodRunnable.class.getName();
+
+	/**
+	 * All schedulers of Spring run their tasks in this class.
+	 */
+	private static final String SCHEDULER = DelegatingErrorHandlingRunnable.class.getName();
+
+	private static final String TRIGGER = "org.springframework.scheduling.concurrent.ReschedulingRunnable";
+
+	private static final String TIMER = "java.util.concurrent.ScheduledThreadPoolExecutor$ScheduledFutureTask";
+
+	private static final String FUTURE = "java.util.concurrent.FutureTask";
+
+	/**
+	 * The frames, the innermost first.
+	 */
+	private final List<StackFrame> frames;
+
+	private SchedulerStack(List<StackFrame> frames) {
+		this.frames = frames;
+	}
+
+	static SchedulerStack current() {
+		return new SchedulerStack(WALKER.walk(Stream::toList));
+	}
+
+	/**
+	 * Return the frame in which the thread has entered the code of a task, or null if it
+	 * executes none.
+	 */
+	@Nullable StackFrame entry() {
+		for (String caller : List.of(METHOD, TaskCode.TRACKING, SCHEDULER)) {
+			int index = indexOf(caller);
+			if (index > 0) {
+				do {
+					index--;
+				}
+				while (index > 0 && caller.equals(METHOD) && isOfPlatform(this.frames.get(index)));
+				return this.frames.get(index);
+			}
+		}
+		return null;
+	}
+
+	/**
+	 * Return whether the scheduler has handed the execution to this thread, and has
+	 * planned the next one without waiting for the end.
+	 */
+	boolean isHandedOver() {
+		return has(SCHEDULER) && !has(TIMER);
+	}
+
+	/**
+	 * Return whether the scheduler has started this thread for a single execution.
+	 */
+	boolean endsWithExecution() {
+		int index = indexOf(SCHEDULER);
+		return index >= 0 && this.frames.subList(index, this.frames.size())
+			.stream()
+			.map(StackFrame::getClassName)
+			.allMatch((name) -> name.equals(SCHEDULER) || name.startsWith("java.lang.")
+					|| name.startsWith("jdk.internal.vm.") || name.startsWith("org.springframework.core.task."));
+	}
+
+	/**
+	 * Return the kind of a call that belongs to no known task.
+	 * @param taskIsExecuting whether a known task is executing on some thread, and so may
+	 * have passed the call to an executor
+	 */
+	Kind kind(BooleanSupplier taskIsExecuting) {
+		if (has(METHOD) || has(TaskCode.SUBSCRIBING)) {
+			return Kind.UNKNOWN;
+		}
+		if (has(TRIGGER) || this.frames.stream()
+			.anyMatch((frame) -> frame.getClassName().equals(FUTURE) && frame.getMethodName().equals("runAndReset"))) {
+			return Kind.REPEATED;
+		}
+		boolean scheduler = has(SCHEDULER, TIMER, "java.util.TimerThread", "org.quartz.core.JobRunShell");
+		boolean executor = has(FUTURE, "java.util.concurrent.ForkJoinTask",
+				"java.util.concurrent.CompletableFuture$AsyncRun",
+				"java.util.concurrent.CompletableFuture$AsyncSupply");
+		return (scheduler || (executor && taskIsExecuting.getAsBoolean())) ? Kind.UNCERTAIN : Kind.BY_HAND;
+	}
+
+	private static boolean isOfPlatform(StackFrame frame) {
+		return frame.getClassName().startsWith("java.") || frame.getClassName().startsWith("jdk.internal.");
+	}
+
+	private boolean has(String... classNames) {
+		return Stream.of(classNames).anyMatch((name) -> indexOf(name) >= 0);
+	}
+
+	private int indexOf(String className) {
+		for (int i = 0; i < this.frames.size(); i++) {
+			if (this.frames.get(i).getClassName().equals(className)) {
+				return i;
+			}
+		}
+		return -1;
+	}
+
+}

@@ -1,0 +1,149 @@
+package io.distributedlock.job;
+
+import java.lang.StackWalker.StackFrame;
+import java.lang.reflect.Field;
+import java.lang.reflect.Method;
+
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.scheduling.SchedulingAwareRunnable;
+import org.springframework.scheduling.support.ScheduledMethodRunnable;
+import org.springframework.util.ClassUtils;
+
+/**
+ * The code that a scheduled task runs.
+ *
+ * @param task the task as the registrar passes it to the scheduler
+ * @param content the {@code Runnable} of the application, or that of Spring for a
+ * {@code @Scheduled} method
+ */
+record TaskCode(Runnable task, Runnable content) {
+
+	/**
+	 * The class in which Spring wraps each task of a registrar.
+	 */
+	static final String TRACKING = "org.springframework.scheduling.config.Task$OutcomeTrackingRunnable";
+
+	/**
+	 * The class of the tasks of reactive {@code @Scheduled} methods.
+	 */
+	static final String SUBSCRIBING = "org.springframework.scheduling.annotation."
+			+ "ScheduledAnnotationReactiveSupport$SubscribingRunnable";
+
+	static TaskCode of(Runnable task) {
+		Runnable inner = task;
+		try {
+			// Spring has no accessor. ShedLock and OpenTelemetry read the same field
+			while (inner.getClass().getName().equals(TRACKING)) {
+				Field field = inner.getClass().getDeclaredField("runnable");
+				field.setAccessible(true);
+				inner = (Runnable) field.get(inner);
+			}
+		}
+		catch (ReflectiveOperationException | RuntimeException ex) {
+			LogFactory.getLog(TaskCode.class).debug("The code of a scheduled task is unknown", ex);
+		}
+		return new TaskCode(task, inner);
+	}
+
+	/**
+	 * Return the bean's class and the method's name for a {@code @Scheduled} method, and
+	 * null for a task in code.
+	 */
+	@Nullable String methodName() {
+		if (this.content instanceof ScheduledMethodRunnable method) {
+			return ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(method.getTarget())).getName() + "."
+					+ method.getMethod().getName();
+		}
+		return (isReactive() || !isKnown()) ? this.task.toString().replaceFirst("\\$\\$\\w*CGLIB\\$\\$\\w+", "") : null;
+	}
+
+	boolean isReactive() {
+		return this.content.getClass().getName().equals(SUBSCRIBING);
+	}
+
+	boolean isKnown() {
+		return !this.content.getClass().getName().equals(TRACKING);
+	}
+
+	/**
+	 * Return the method in which an execution enters this code. A stack cannot tell two
+	 * tasks apart if they have the same one.
+	 */
+	Method entry() {
+		return (this.content instanceof ScheduledMethodRunnable method) ? method.getMethod() : ClassUtils
+			.getMostSpecificMethod(ClassUtils.getMethod(Runnable.class, "run"), this.content.getClass());
+	}
+
+	boolean isEnteredAt(StackFrame frame) {
+		Method entry = entry();
+		return frame.getMethodName().equals(entry.getName()) && (frame.getDeclaringClass() == entry.getDeclaringClass()
+				|| (this.content instanceof ScheduledMethodRunnable method
+						&& frame.getDeclaringClass() == method.getTarget().getClass()));
+	}
+
+	/**
+	 * Return whether two tasks are schedules of one method of one bean.
+	 */
+	@SuppressWarnings("ReferenceEquality")
+	boolean isSameMethodAs(TaskCode other) {
+		if (this.content instanceof ScheduledMethodRunnable one
+				&& other.content instanceof ScheduledMethodRunnable two) {
+			return one.getTarget() == two.getTarget() && one.getMethod().equals(two.getMethod());
+		}
+		return isReactive() && this.task.toString().equals(other.task.toString());
+	}
+
+	/**
+	 * Return a task that runs an action in place of this one. It has the same name and
+	 * scheduler. For a {@code @Scheduled} method it also has Spring's own type, from
+	 * which tracing agents and ShedLock read the method.
+	 */
+	Runnable replacedBy(Runnable action) {
+		String qualifier = (this.task instanceof SchedulingAwareRunnable aware) ? aware.getQualifier() : null;
+		if (!(this.content instanceof ScheduledMethodRunnable method)) {
+			return new Replacement(this.task, action, qualifier);
+		}
+		return new ScheduledMethodRunnable(method.getTarget(), method.getMethod()) {
+
+			@Override
+			public void run() {
+				action.run();
+			}
+
+			@Override
+			public @Nullable String getQualifier() {
+				return qualifier;
+			}
+
+		};
+	}
+
+	private record Replacement(Runnable task, Runnable action,
+			@Nullable String qualifier) implements SchedulingAwareRunnable {
+
+		@Override
+		public void run() {
+			this.action.run();
+		}
+
+		@Override
+		public boolean isLongLived() {
+			return this.task instanceof SchedulingAwareRunnable aware && aware.isLongLived();
+		}
+
+		@Override
+		public @Nullable String getQualifier() {
+			return this.qualifier;
+		}
+
+		@Override
+		public String toString() {
+			return this.task.toString();
+		}
+
+	}
+
+}
