@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 import io.distributedlock.benchmarks.contestant.Contestant;
+import io.distributedlock.benchmarks.measure.AnnotatedCalls;
 import io.distributedlock.benchmarks.measure.Effort;
 import io.distributedlock.benchmarks.measure.Measure;
 import org.jspecify.annotations.Nullable;
@@ -21,18 +22,19 @@ final class BenchmarkOptions {
 
 	static final String USAGE = """
 			Options:
+			  --headline           5 minutes: only the annotated call with Actuator
 			  --quick              less than 5 minutes: shows that all works, and orders of magnitude
 			  --full               more than an hour: also 100,000 locks held and renewed
 			  --rounds N           how often each contestant has its turn
 			  --only A,B           only measures whose names contain A or B; ^A: begin with A
 			  --contestants A,B    only these contestants
 			  --redis PATH         another redis-server than the embedded one
-			  --round-trip MS      milliseconds to add to each round trip to Redis
+			  --round-trip MS      milliseconds to add to each round trip, except in annotated-…
 			  --out DIRECTORY      where to write results.md, results.csv and logs
 			  --list               show measures and contestants
 			""";
 
-	private static final Set<String> SWITCHES = Set.of("--quick", "--full", "--list");
+	private static final Set<String> SWITCHES = Set.of("--headline", "--quick", "--full", "--list");
 
 	private static final Set<String> WITH_VALUE = Set.of("--rounds", "--only", "--contestants", "--redis",
 			"--round-trip", "--out");
@@ -66,13 +68,21 @@ final class BenchmarkOptions {
 		return this.values.containsKey("--full");
 	}
 
+	private boolean isHeadline() {
+		return this.values.containsKey("--headline");
+	}
+
 	Effort effort() {
-		Effort effort = this.values.containsKey("--quick") ? Effort.quick() : Effort.standard();
+		Effort effort = this.values.containsKey("--quick") ? Effort.quick()
+				: (isHeadline() ? Effort.headline() : Effort.standard());
 		String rounds = this.values.get("--rounds");
 		return (rounds != null) ? effort.withRounds(Integer.parseInt(rounds)) : effort;
 	}
 
 	boolean selects(Measure measure) {
+		if (isHeadline() && !(measure instanceof AnnotatedCalls)) {
+			return false;
+		}
 		String only = this.values.get("--only");
 		return only == null || Arrays.stream(only.split(",")).anyMatch((part) -> ("^" + measure.id()).contains(part));
 	}

@@ -23,6 +23,7 @@ import io.distributedlock.benchmarks.redis.Quorum;
 import io.distributedlock.benchmarks.redis.RedisServer;
 import io.distributedlock.benchmarks.redis.ServerSettings;
 import io.distributedlock.benchmarks.report.CsvReport;
+import io.distributedlock.benchmarks.report.HeadlineReport;
 import io.distributedlock.benchmarks.report.Machine;
 import io.distributedlock.benchmarks.report.MarkdownReport;
 
@@ -99,8 +100,8 @@ public final class Benchmarks {
 				Quorum quorum = new Quorum(servers);
 				Cluster cluster = new Cluster(servers);
 				Workers workers = new Workers(out)) {
-			Stage stage = new Stage(redis, quorum, cluster, workers, this.effort, this.options::selects, results,
-					this.console);
+			Stage stage = new Stage(servers, redis, quorum, cluster, workers, this.effort, this.options::selects,
+					results, this.console);
 			String heading = heading(redis);
 			for (Measure measure : measures()) {
 				if (this.options.selects(measure)) {
@@ -109,6 +110,7 @@ public final class Benchmarks {
 					write(out, heading, results);
 				}
 			}
+			this.console.printf("%n%s%n%s%n", heading, new HeadlineReport(results).write());
 		}
 		this.console.printf("Done in %d s. Results are in %s%n",
 				Duration.ofNanos(System.nanoTime() - start).toSeconds(), out.toAbsolutePath());

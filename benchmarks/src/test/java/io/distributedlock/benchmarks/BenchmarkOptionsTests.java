@@ -40,6 +40,16 @@ class BenchmarkOptionsTests {
 	}
 
 	@Test
+	void headlineSelectsTheAnnotatedCallsOnly() {
+		BenchmarkOptions options = new BenchmarkOptions("--headline");
+		assertThat(options.effort()).isEqualTo(Effort.headline());
+		assertThat(Measures.all()).filteredOn(options::selects)
+			.extracting(Measure::id)
+			.hasSize(4)
+			.allMatch((id) -> id.startsWith("annotated-"));
+	}
+
+	@Test
 	void rejectsARoundTripThatIsNoNumber() {
 		assertThatIllegalArgumentException().isThrownBy(() -> new BenchmarkOptions("--round-trip", "1s"))
 			.withMessageContaining("milliseconds");

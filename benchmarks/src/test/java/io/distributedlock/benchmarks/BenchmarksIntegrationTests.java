@@ -47,6 +47,20 @@ class BenchmarksIntegrationTests {
 
 	@Test
 	@Tag("full")
+	void measuresTheAnnotatedCallBesideThePeers() throws Exception {
+		BenchmarkOptions options = new BenchmarkOptions("--headline", "--only", "1-ms,2-ms", "--contestants",
+				"app-ours,app-shedlock,app-spring", "--out", this.out.toString());
+		new Benchmarks(options, MOMENT, new PrintStream(this.console, true, StandardCharsets.UTF_8)).run();
+		assertThat(this.console.toString(StandardCharsets.UTF_8)).doesNotContain("failed")
+			.contains("| 64 threads, 1 ms |", "| 16 threads on one joined key, 2 ms |");
+		assertThat(Files.readString(this.out.resolve("results.csv"))).contains(
+				"annotated-1-ms,\"@DistributedLock\",\"bytes/call\",1,",
+				"annotated-1-ms,\"ShedLock's @SchedulerLock\",", "annotated-1-ms,\"Spring Integration\",",
+				"annotated-2-ms,\"plain key\",");
+	}
+
+	@Test
+	@Tag("full")
 	void measuresAClusterAndAnOverloadARoundTripAway() throws Exception {
 		BenchmarkOptions options = new BenchmarkOptions("--only", "cluster,overload", "--contestants", "ours",
 				"--round-trip", "100", "--out", this.out.toString());

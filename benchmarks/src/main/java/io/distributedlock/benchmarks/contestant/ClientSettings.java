@@ -3,6 +3,7 @@ package io.distributedlock.benchmarks.contestant;
 import java.io.Serializable;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
@@ -49,6 +50,15 @@ public record ClientSettings(List<Integer> ports, boolean cluster, Duration ttl,
 
 	boolean isQuorum() {
 		return this.ports.size() > 1 && !this.cluster;
+	}
+
+	/**
+	 * Return the properties that connect a Spring Boot application to the server or the
+	 * Cluster.
+	 */
+	Map<String, Object> redisProperties() {
+		return this.cluster ? Map.of("spring.data.redis.cluster.nodes", HOST + ":" + port())
+				: Map.of("spring.data.redis.host", HOST, "spring.data.redis.port", port());
 	}
 
 	/**

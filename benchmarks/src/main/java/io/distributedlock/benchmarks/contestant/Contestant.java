@@ -11,7 +11,8 @@ import org.springframework.integration.redis.util.RedisLockRegistry.RedisLockTyp
 
 /**
  * Those who take part, in the order of the tables. A new one is one constant here, one
- * {@link LockClient}, and a place in the measures it can take part in.
+ * {@link LockClient} or {@link LockedCalls}, and a place in the measures it can take part
+ * in.
  */
 public enum Contestant {
 
@@ -24,6 +25,21 @@ public enum Contestant {
 	 * The limit for handing over by way of Redis.
 	 */
 	BLPOP("BLPOP limit", BlockingPopClient::new),
+
+	/**
+	 * This library's annotation, with Actuator.
+	 */
+	APP_OURS("@DistributedLock", DistributedLockApplication::new),
+
+	/**
+	 * ShedLock's annotation, with Actuator.
+	 */
+	APP_SHEDLOCK("ShedLock's @SchedulerLock", ShedLockApplication::new),
+
+	/**
+	 * Spring Integration's default, with Actuator.
+	 */
+	APP_SPRING("Spring Integration", SpringIntegrationApplication::new),
 
 	/**
 	 * This library.
@@ -154,13 +170,13 @@ public enum Contestant {
 	 * @param settings how
 	 * @return the client, to be closed by the caller
 	 */
-	public LockClient connect(ClientSettings settings) {
+	public LockedCalls connect(ClientSettings settings) {
 		return this.connector.connect(settings);
 	}
 
 	private interface Connector {
 
-		LockClient connect(ClientSettings settings);
+		LockedCalls connect(ClientSettings settings);
 
 	}
 

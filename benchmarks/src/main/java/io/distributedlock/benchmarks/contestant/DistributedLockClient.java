@@ -12,15 +12,13 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
-import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Configuration;
 
 /**
- * This library, as an application gets it: a Spring Boot application with the starter and
- * a few properties.
+ * This library through {@link LockOperations}, in a Spring Boot application with the
+ * starter and a few properties, but without Actuator.
  */
 final class DistributedLockClient implements TimedLockClient {
 
@@ -36,18 +34,13 @@ final class DistributedLockClient implements TimedLockClient {
 	private final UnaryOperator<LockSpec> customizer;
 
 	DistributedLockClient(ClientSettings settings, String release, UnaryOperator<LockSpec> customizer) {
-		this.application = new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
-			.logStartupInfo(false)
-			.registerShutdownHook(false)
-			.properties(properties(settings, release))
-			.run();
+		this.application = Applications.withoutActuator(Application.class, properties(settings, release));
 		this.locks = this.application.getBean(LockOperations.class);
 		this.customizer = customizer;
 	}
 
 	private static Map<String, Object> properties(ClientSettings settings, String release) {
 		Map<String, Object> properties = new HashMap<>();
-		properties.put("spring.main.banner-mode", "off");
 		properties.put("distributed-lock.ttl", settings.ttl().toString());
 		properties.put("distributed-lock.wait-time", ClientSettings.WAIT_TIME.toString());
 		properties.put("distributed-lock.release", release);
@@ -61,12 +54,8 @@ final class DistributedLockClient implements TimedLockClient {
 			// They have just been started, and there is no time to sit that out
 			properties.put("distributed-lock.redlock.nodes-persist-every-write", true);
 		}
-		else if (settings.cluster()) {
-			properties.put("spring.data.redis.cluster.nodes", ClientSettings.HOST + ":" + settings.port());
-		}
 		else {
-			properties.put("spring.data.redis.host", ClientSettings.HOST);
-			properties.put("spring.data.redis.port", settings.port());
+			properties.putAll(settings.redisProperties());
 		}
 		return properties;
 	}

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * What one instance of an application sees of a contestant, with connections of its own.
  */
-public interface LockClient extends AutoCloseable {
+public interface LockClient extends LockedCalls {
 
 	/**
 	 * Acquire a lock, waiting for it if the contestant can.
@@ -24,6 +24,14 @@ public interface LockClient extends AutoCloseable {
 	@Nullable Hold tryAcquire(String key) throws Exception;
 
 	@Override
-	void close();
+	default void call(String key, Runnable body) throws Exception {
+		Hold hold = acquire(key);
+		try {
+			body.run();
+		}
+		finally {
+			hold.release();
+		}
+	}
 
 }

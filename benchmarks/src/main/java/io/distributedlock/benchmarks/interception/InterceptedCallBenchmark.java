@@ -1,7 +1,9 @@
 package io.distributedlock.benchmarks.interception;
 
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
+import io.distributedlock.benchmarks.contestant.Applications;
 import org.openjdk.jmh.annotations.Benchmark;
 import org.openjdk.jmh.annotations.BenchmarkMode;
 import org.openjdk.jmh.annotations.Mode;
@@ -10,8 +12,6 @@ import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.TearDown;
 
-import org.springframework.boot.WebApplicationType;
-import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 
 /**
@@ -37,11 +37,8 @@ public class InterceptedCallBenchmark {
 	 * Start the application.
 	 */
 	public InterceptedCallBenchmark() {
-		this.application = new SpringApplicationBuilder(OrdersApplication.class).web(WebApplicationType.NONE)
-			.logStartupInfo(false)
-			.properties("spring.main.banner-mode=off", "distributed-lock.store=memory",
-					"logging.level.io.distributedlock=ERROR")
-			.run();
+		this.application = Applications.withoutActuator(OrdersApplication.class,
+				Map.of("distributed-lock.store", "memory", "logging.level.io.distributedlock", "ERROR"));
 		this.orders = this.application.getBean(Orders.class);
 		for (int i = 0; i < IDS; i++) {
 			this.ids[i] = "order-" + i;

@@ -40,6 +40,16 @@ public record Effort(int rounds, int longRounds, Duration warmUp, int firstWarmU
 	}
 
 	/**
+	 * Return the effort for the {@link AnnotatedCalls} alone.
+	 * @return about five minutes
+	 */
+	public static Effort headline() {
+		Effort standard = standard();
+		return new Effort(5, 5, Duration.ofSeconds(4), 5, standard.watch, Duration.ofMillis(700), standard.handOvers,
+				standard.idle, standard.renewedTtl, standard.churn);
+	}
+
+	/**
 	 * Set the number of rounds, of long measures too.
 	 * @param rounds how often each contestant has its turn
 	 * @return the effort with that number

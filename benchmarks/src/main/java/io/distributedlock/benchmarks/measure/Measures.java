@@ -20,11 +20,12 @@ public final class Measures {
 	 * @return the measures
 	 */
 	public static List<Measure> all() {
-		List<Measure> measures = new ArrayList<>(List.of(new UncontendedPair(), OwnKeys.platformThreads(64),
-				OwnKeys.virtualThreads(1_000), new ReentrantPair(), OneKey.oneJvm(16), OneKey.oneJvm(128),
-				OneKey.severalJvms(JVMS, THREADS_PER_JVM), OneKey.fair(JVMS, THREADS_PER_JVM), new HandOver(),
-				new IdleWaiters(2_000), new HeldAndRenewed(10_000), new RenewalAfterChurn(), new NestedKeys(),
-				new Overload(), OwnKeysOnNodes.cluster(64), new QuorumPair(), OwnKeysOnNodes.quorum(64)));
+		List<Measure> measures = new ArrayList<>(AnnotatedCalls.all());
+		measures.addAll(List.of(new UncontendedPair(), OwnKeys.platformThreads(64), OwnKeys.virtualThreads(1_000),
+				new ReentrantPair(), OneKey.oneJvm(16), OneKey.oneJvm(128), OneKey.severalJvms(JVMS, THREADS_PER_JVM),
+				OneKey.fair(JVMS, THREADS_PER_JVM), new HandOver(), new IdleWaiters(2_000), new HeldAndRenewed(10_000),
+				new RenewalAfterChurn(), new NestedKeys(), new Overload(), OwnKeysOnNodes.cluster(64), new QuorumPair(),
+				OwnKeysOnNodes.quorum(64)));
 		measures.addAll(QuorumFault.all());
 		return measures;
 	}

@@ -17,6 +17,8 @@ final class OwnKeys extends InterleavedMeasure {
 
 	private static final Metric CPU = Metric.compared("client CPU ms/1,000 pairs");
 
+	private static final Metric BYTES = Metric.of("bytes/pair");
+
 	private static final Metric COMMANDS = Metric.of("commands/pair");
 
 	private final int threads;
@@ -55,6 +57,7 @@ final class OwnKeys extends InterleavedMeasure {
 		return new Sample().with(PAIRS, result.team().perSecond())
 			.with(P50, result.p50Nanos() / 1e3)
 			.with(CPU, result.team().cpuMillisPerThousand())
+			.with(BYTES, result.team().bytesEach())
 			.with(COMMANDS, pairs.commands() / result.team().total());
 	}
 

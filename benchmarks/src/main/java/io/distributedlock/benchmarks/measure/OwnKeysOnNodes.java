@@ -19,6 +19,8 @@ final class OwnKeysOnNodes extends InterleavedMeasure {
 
 	private static final Metric CPU = Metric.compared("client CPU ms/1,000 pairs");
 
+	private static final Metric BYTES = Metric.of("bytes/pair");
+
 	private final int threads;
 
 	private final Function<Stage, List<RedisServer>> nodes;
@@ -52,7 +54,8 @@ final class OwnKeysOnNodes extends InterleavedMeasure {
 		result.team().ensureNoFailures();
 		return new Sample().with(PAIRS, result.team().perSecond())
 			.with(P50, result.p50Nanos() / 1e3)
-			.with(CPU, result.team().cpuMillisPerThousand());
+			.with(CPU, result.team().cpuMillisPerThousand())
+			.with(BYTES, result.team().bytesEach());
 	}
 
 }

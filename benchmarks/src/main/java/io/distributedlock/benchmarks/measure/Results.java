@@ -11,20 +11,20 @@ import java.util.Set;
  */
 public final class Results {
 
-	private final Map<Measure, Map<String, List<Sample>>> samples = new LinkedHashMap<>();
+	private final Map<Table, Map<String, List<Sample>>> samples = new LinkedHashMap<>();
 
-	private final Map<Measure, List<String>> notes = new LinkedHashMap<>();
+	private final Map<Table, List<String>> notes = new LinkedHashMap<>();
 
-	void add(Measure measure, String contestant, Sample sample) {
+	void add(Table measure, String contestant, Sample sample) {
 		samplesOf(measure).computeIfAbsent(contestant, (key) -> new ArrayList<>()).add(sample);
 	}
 
-	void note(Measure measure, String note) {
+	void note(Table measure, String note) {
 		samplesOf(measure);
 		this.notes.computeIfAbsent(measure, (key) -> new ArrayList<>()).add(note);
 	}
 
-	private Map<String, List<Sample>> samplesOf(Measure measure) {
+	private Map<String, List<Sample>> samplesOf(Table measure) {
 		return this.samples.computeIfAbsent(measure, (key) -> new LinkedHashMap<>());
 	}
 
@@ -32,7 +32,7 @@ public final class Results {
 	 * Return the measures that were taken, in their order.
 	 * @return the measures
 	 */
-	public Set<Measure> measures() {
+	public Set<Table> measures() {
 		return this.samples.keySet();
 	}
 
@@ -41,7 +41,7 @@ public final class Results {
 	 * @param measure the measure
 	 * @return the samples by title of the contestant
 	 */
-	public Map<String, List<Sample>> samples(Measure measure) {
+	public Map<String, List<Sample>> samples(Table measure) {
 		return this.samples.getOrDefault(measure, Map.of());
 	}
 
@@ -50,7 +50,7 @@ public final class Results {
 	 * @param measure the measure
 	 * @return the notes
 	 */
-	public List<String> notes(Measure measure) {
+	public List<String> notes(Table measure) {
 		return this.notes.getOrDefault(measure, List.of());
 	}
 

@@ -8,10 +8,12 @@ import io.distributedlock.benchmarks.contestant.Contestant;
 import io.distributedlock.benchmarks.redis.Cluster;
 import io.distributedlock.benchmarks.redis.Quorum;
 import io.distributedlock.benchmarks.redis.RedisServer;
+import io.distributedlock.benchmarks.redis.ServerSettings;
 
 /**
  * Where measures take place.
  *
+ * @param servers the settings of all servers
  * @param redis the server
  * @param quorum the servers for locks on several nodes
  * @param cluster the Redis Cluster
@@ -21,8 +23,8 @@ import io.distributedlock.benchmarks.redis.RedisServer;
  * @param results where results go
  * @param progress where to tell how far it is
  */
-public record Stage(RedisServer redis, Quorum quorum, Cluster cluster, Workers workers, Effort effort,
-		Predicate<Contestant> selected, Results results, PrintStream progress) {
+public record Stage(ServerSettings servers, RedisServer redis, Quorum quorum, Cluster cluster, Workers workers,
+		Effort effort, Predicate<Contestant> selected, Results results, PrintStream progress) {
 
 	private static final long START = System.nanoTime();
 
@@ -32,7 +34,7 @@ public record Stage(RedisServer redis, Quorum quorum, Cluster cluster, Workers w
 	 * @param contestant title of the contestant
 	 * @param sample what it reached
 	 */
-	public void add(Measure measure, String contestant, Sample sample) {
+	public void add(Table measure, String contestant, Sample sample) {
 		this.results.add(measure, contestant, sample);
 		StringBuilder line = new StringBuilder("%s, %s:".formatted(measure.id(), contestant));
 		sample.values().forEach((metric, value) -> line.append("  %s %.4g".formatted(metric.name(), value)));
@@ -44,7 +46,7 @@ public record Stage(RedisServer redis, Quorum quorum, Cluster cluster, Workers w
 	 * @param measure the measure
 	 * @param note the note
 	 */
-	public void note(Measure measure, String note) {
+	public void note(Table measure, String note) {
 		this.results.note(measure, note);
 		tell("%s: %s".formatted(measure.id(), note));
 	}

@@ -16,6 +16,8 @@ final class UncontendedPair extends InterleavedMeasure {
 
 	private static final Metric CPU = Metric.compared("client CPU ms/1,000 pairs");
 
+	private static final Metric BYTES = Metric.of("bytes/pair");
+
 	private static final Metric COMMANDS = Metric.of("commands/pair");
 
 	private static final Metric CALLS = Metric.of("calls in Redis/pair");
@@ -38,6 +40,7 @@ final class UncontendedPair extends InterleavedMeasure {
 		return new Sample().with(P50, result.p50Nanos() / 1e3)
 			.with(P99, result.p99Nanos() / 1e3)
 			.with(CPU, result.team().cpuMillisPerThousand())
+			.with(BYTES, result.team().bytesEach())
 			.with(COMMANDS, pairs.commands() / total)
 			.with(CALLS, pairs.calls() / total)
 			.with(KEYS_LEFT, (double) trial.redis().keys());

@@ -47,6 +47,10 @@ public final class Workers implements AutoCloseable {
 		}
 	}
 
+	boolean isRunning(Contestant contestant) {
+		return this.running.containsKey(contestant);
+	}
+
 	Worker get(Contestant contestant, int index) {
 		start(contestant, index + 1);
 		return this.running.getOrDefault(contestant, List.of()).get(index);

@@ -197,6 +197,18 @@ public final class RedisServer implements AutoCloseable {
 	}
 
 	/**
+	 * Return the CPU time that the server has used so far.
+	 * @return the time in microseconds, in user and in system mode
+	 */
+	public double cpuMicros() {
+		return commands().info("cpu")
+			.lines()
+			.filter((line) -> line.matches("used_cpu_(sys|user):.*"))
+			.mapToDouble((line) -> 1e6 * Double.parseDouble(line.substring(line.indexOf(':') + 1)))
+			.sum();
+	}
+
+	/**
 	 * Watch commands to learn which of them come from clients and which from scripts.
 	 * @return the monitor, to be stopped by the caller
 	 * @throws IOException if that failed

@@ -1,8 +1,8 @@
 package io.distributedlock.benchmarks.report;
 
-import io.distributedlock.benchmarks.measure.Measure;
 import io.distributedlock.benchmarks.measure.Results;
 import io.distributedlock.benchmarks.measure.Sample;
+import io.distributedlock.benchmarks.measure.Table;
 
 /**
  * One line for each value of each round.
@@ -25,7 +25,7 @@ public final class CsvReport {
 	 */
 	public String write() {
 		StringBuilder text = new StringBuilder("measure,contestant,metric,round,value\n");
-		for (Measure measure : this.results.measures()) {
+		for (Table measure : this.results.measures()) {
 			this.results.samples(measure).forEach((contestant, samples) -> {
 				for (int i = 0; i < samples.size(); i++) {
 					append(text, "%s,%s".formatted(measure.id(), quote(contestant)), i + 1, samples.get(i));

@@ -9,10 +9,10 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-import io.distributedlock.benchmarks.measure.Measure;
 import io.distributedlock.benchmarks.measure.Metric;
 import io.distributedlock.benchmarks.measure.Results;
 import io.distributedlock.benchmarks.measure.Sample;
+import io.distributedlock.benchmarks.measure.Table;
 
 /**
  * A table for each measure: medians with the lowest and highest value of all rounds, and
@@ -37,10 +37,10 @@ public final class MarkdownReport {
 	 */
 	public String write(String heading) {
 		String tables = this.results.measures().stream().map(this::section).collect(Collectors.joining("\n"));
-		return heading + "\n" + tables;
+		return heading + "\n" + new HeadlineReport(this.results).write() + "\n" + tables;
 	}
 
-	private String section(Measure measure) {
+	private String section(Table measure) {
 		StringBuilder text = new StringBuilder("## %s\n\n`%s`\n\n".formatted(measure.title(), measure.id()));
 		Map<String, List<Sample>> samples = this.results.samples(measure);
 		if (!samples.isEmpty()) {
@@ -51,7 +51,7 @@ public final class MarkdownReport {
 		return text.toString();
 	}
 
-	private static List<String> table(Measure measure, Map<String, List<Sample>> samples) {
+	private static List<String> table(Table measure, Map<String, List<Sample>> samples) {
 		List<String> references = measure.references().stream().filter(samples::containsKey).toList();
 		Set<Metric> metrics = samples.values()
 			.stream()
@@ -90,12 +90,12 @@ public final class MarkdownReport {
 		return Summary.format(summary(own, metric).median() / summary(reference, metric).median());
 	}
 
-	private static Summary summary(List<Sample> samples, Metric metric) {
+	static Summary summary(List<Sample> samples, Metric metric) {
 		return Summary
 			.of(samples.stream().map((sample) -> sample.values().get(metric)).filter(Objects::nonNull).toList());
 	}
 
-	private static String row(List<String> cells) {
+	static String row(List<String> cells) {
 		return "| " + String.join(" | ", cells) + " |";
 	}
 

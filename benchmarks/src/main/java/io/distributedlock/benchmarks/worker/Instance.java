@@ -3,6 +3,7 @@ package io.distributedlock.benchmarks.worker;
 import io.distributedlock.benchmarks.contestant.ClientSettings;
 import io.distributedlock.benchmarks.contestant.Contestant;
 import io.distributedlock.benchmarks.contestant.LockClient;
+import io.distributedlock.benchmarks.contestant.LockedCalls;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Instance {
 
-	private @Nullable LockClient client;
+	private @Nullable LockedCalls client;
 
 	private @Nullable KeyHolder holder;
 
@@ -27,10 +28,18 @@ public final class Instance {
 	}
 
 	/**
-	 * Return the client.
+	 * Return the client of a contestant that hands out locks.
 	 * @return the client
 	 */
 	public LockClient client() {
+		return (LockClient) calls();
+	}
+
+	/**
+	 * Return the client of any contestant.
+	 * @return the client
+	 */
+	public LockedCalls calls() {
 		return require(this.client, "No client is open");
 	}
 

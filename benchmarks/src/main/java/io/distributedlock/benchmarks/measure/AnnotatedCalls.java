@@ -1,0 +1,84 @@
+package io.distributedlock.benchmarks.measure;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+
+import io.distributedlock.benchmarks.contestant.Contestant;
+import io.distributedlock.benchmarks.measure.CallRow.Entry;
+import io.distributedlock.benchmarks.redis.Cluster;
+import io.distributedlock.benchmarks.redis.RedisServer;
+import io.distributedlock.benchmarks.redis.ServerSettings;
+import io.distributedlock.benchmarks.task.CallKeys;
+
+/**
+ * The headline: threads call a locked method that does nothing, in an application with
+ * Actuator and default settings. These measures have their own round trips, and so their
+ * own servers.
+ *
+ * @param id the name on the command line
+ * @param roundTrip the time added to each round trip
+ * @param cluster whether Redis is a Cluster
+ * @param rows the loads, which the same applications run one after the other
+ */
+public record AnnotatedCalls(String id, Duration roundTrip, boolean cluster, List<CallRow> rows) implements Measure {
+
+	static List<AnnotatedCalls> all() {
+		List<Entry> own = entries(CallKeys.OWN, Contestant.BARE, Contestant.APP_OURS, Contestant.APP_SHEDLOCK,
+				Contestant.APP_SPRING, Contestant.REDISSON);
+		List<Entry> joined = entries(CallKeys.OWN_JOINED, Contestant.BARE, Contestant.APP_OURS);
+		List<Entry> oneKey = List.of(new Entry("plain key", Contestant.APP_OURS, CallKeys.ONE),
+				new Entry(Contestant.APP_OURS.title(), Contestant.APP_OURS, CallKeys.ONE_JOINED));
+		return List.of(
+				new AnnotatedCalls("annotated-loopback", Duration.ZERO, false,
+						List.of(new CallRow("annotated-64-threads", "64 threads, loopback", 1.05, 64, own),
+								new CallRow("annotated-1-thread", "one thread, loopback", 0.75, 1, own),
+								new CallRow("annotated-joined", "64 threads, joined keys, loopback", 0.8, 64, joined))),
+				new AnnotatedCalls("annotated-1-ms", Duration.ofMillis(1), false,
+						List.of(new CallRow("annotated-1-ms", "64 threads, 1 ms", 1.0, 64, own))),
+				new AnnotatedCalls("annotated-2-ms", Duration.ofMillis(2), false,
+						List.of(new CallRow("annotated-2-ms", "16 threads on one joined key, 2 ms", 0.8, 16, oneKey))),
+				new AnnotatedCalls("annotated-cluster", Duration.ZERO, true,
+						List.of(new CallRow("annotated-cluster", "64 threads, Cluster of three", 1.0, 64, own))));
+	}
+
+	private static List<Entry> entries(CallKeys keys, Contestant... contestants) {
+		return Stream.of(contestants).map((contestant) -> new Entry(contestant.title(), contestant, keys)).toList();
+	}
+
+	@Override
+	public String title() {
+		return "Annotated call: " + String.join("; ", this.rows.stream().map(CallRow::title).toList());
+	}
+
+	@Override
+	public List<String> references() {
+		return this.rows.get(0).references();
+	}
+
+	@Override
+	public void run(Stage stage) throws InterruptedException {
+		if (this.rows.stream()
+			.flatMap((row) -> row.entries().stream())
+			.map(Entry::contestant)
+			.noneMatch(stage.selected())) {
+			return;
+		}
+		ServerSettings settings = new ServerSettings(stage.servers().executable(), this.roundTrip);
+		if (this.cluster) {
+			try (Cluster servers = new Cluster(settings)) {
+				new CallRounds(stage, servers.masters()).run(this.rows);
+			}
+			return;
+		}
+		try (RedisServer server = RedisServer.start(settings)) {
+			new CallRounds(stage, List.of(server)).run(this.rows);
+		}
+		catch (IOException ex) {
+			throw new UncheckedIOException(ex);
+		}
+	}
+
+}

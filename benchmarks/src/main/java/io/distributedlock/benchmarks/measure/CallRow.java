@@ -1,0 +1,47 @@
+package io.distributedlock.benchmarks.measure;
+
+import java.util.List;
+
+import io.distributedlock.benchmarks.contestant.Contestant;
+import io.distributedlock.benchmarks.task.CallKeys;
+
+/**
+ * One load of {@link AnnotatedCalls}. It is a row of the headline table, and has a table
+ * of its own for the details.
+ *
+ * @param id the name in the CSV file
+ * @param title the heading
+ * @param goal the throughput that this library is to reach, as a multiple of the first
+ * entry's
+ * @param threads how many threads call
+ * @param entries the limit, this library, and the peers
+ */
+public record CallRow(String id, String title, double goal, int threads, List<Entry> entries) implements Table {
+
+	/**
+	 * The throughput.
+	 */
+	public static final Metric CALLS = Metric.compared("calls/s");
+
+	/**
+	 * What all threads of the contestant's JVM allocate.
+	 */
+	public static final Metric BYTES = Metric.of("bytes/call");
+
+	@Override
+	public List<String> references() {
+		return List.of(this.entries.get(0).title());
+	}
+
+	/**
+	 * A contestant with the keys that it locks.
+	 *
+	 * @param title the name in tables
+	 * @param contestant the contestant
+	 * @param keys the keys
+	 */
+	public record Entry(String title, Contestant contestant, CallKeys keys) {
+
+	}
+
+}
