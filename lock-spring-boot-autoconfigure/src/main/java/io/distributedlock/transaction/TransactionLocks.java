@@ -8,6 +8,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -15,6 +16,11 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * The locks that a thread has released inside a transaction. They are kept until the
  * transaction has been committed or rolled back. Otherwise the next holder would read the
  * old data.
+ * <p>
+ * Other synchronizations may still write when the transaction has completed, as a
+ * {@code RedisTemplate} does, and no order puts this one behind them all. So the locks
+ * are released when the manager tells its listeners, which it does last. If that will not
+ * happen, they are released by a synchronization that is registered as late as possible.
  */
 final class TransactionLocks implements TransactionSynchronization {
 
@@ -30,35 +36,48 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	private final @Nullable Object manager;
 
+	/**
+	 * The transaction, if its manager has {@link TransactionListener our listener}.
+	 */
+	private final @Nullable TransactionExecution execution;
+
+	/**
+	 * The synchronization whose completion counts.
+	 */
+	private TransactionSynchronization last = this;
+
 	private final @Nullable TransactionLocks around = REPLACED.get();
 
 	private int independentCalls;
 
 	private Map<Object, Object> resourcesAtSuspension = Map.of();
 
-	private TransactionLocks(@Nullable Object manager) {
+	private TransactionLocks(@Nullable Object manager, @Nullable TransactionExecution execution) {
 		this.manager = manager;
+		this.execution = execution;
 	}
 
 	/**
 	 * Return the locks of the current transaction, which must be open.
 	 */
 	static TransactionLocks current() {
-		return current(null);
+		return current(null, null);
 	}
 
 	/**
 	 * Return the locks of the current transaction, which must be open.
 	 * @param manager the transaction manager that has just begun the transaction, or null
 	 * if it is not known
+	 * @param execution the transaction, if {@link #afterAllSynchronizations} will be
+	 * called for it
 	 */
-	static TransactionLocks current(@Nullable Object manager) {
+	static TransactionLocks current(@Nullable Object manager, @Nullable TransactionExecution execution) {
 		for (TransactionSynchronization each : TransactionSynchronizationManager.getSynchronizations()) {
 			if (each instanceof TransactionLocks locks) {
 				return locks;
 			}
 		}
-		TransactionLocks locks = new TransactionLocks(manager);
+		TransactionLocks locks = new TransactionLocks(manager, execution);
 		TransactionSynchronizationManager.registerSynchronization(locks);
 		return locks;
 	}
@@ -154,7 +173,51 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	@Override
+	public void beforeCommit(boolean readOnly) {
+		// A failure in this phase may skip the next one
+		moveToEnd();
+	}
+
+	@Override
+	public void beforeCompletion() {
+		moveToEnd();
+	}
+
+	private void moveToEnd() {
+		if (areKept()) {
+			this.last = new End();
+			TransactionSynchronizationManager.registerSynchronization(this.last);
+		}
+	}
+
+	@Override
 	public void afterCompletion(int status) {
+		completed(this, status);
+	}
+
+	private void completed(TransactionSynchronization synchronization, int status) {
+		if (synchronization != this.last || !areKept()) {
+			return;
+		}
+		// After some failures, the manager does not tell its listeners
+		if (this.execution != null && status != STATUS_UNKNOWN) {
+			TransactionSynchronizationManager.bindResource(this.execution, this);
+		}
+		else {
+			release();
+		}
+	}
+
+	/**
+	 * Release the locks of a transaction whose synchronizations have all completed.
+	 */
+	static void afterAllSynchronizations(TransactionExecution execution) {
+		if (TransactionSynchronizationManager.unbindResourceIfPossible(execution) instanceof TransactionLocks locks) {
+			locks.release();
+		}
+	}
+
+	private void release() {
 		TransactionLocks open = ofOpenTransactionAround();
 		if (open != null) {
 			open.releases.addAll(this.releases);
@@ -171,6 +234,23 @@ final class TransactionLocks implements TransactionSynchronization {
 						ex);
 			}
 		}
+	}
+
+	/**
+	 * Follows all synchronizations that were registered before it.
+	 */
+	private final class End implements TransactionSynchronization {
+
+		@Override
+		public void afterCommit() {
+			moveToEnd();
+		}
+
+		@Override
+		public void afterCompletion(int status) {
+			completed(this, status);
+		}
+
 	}
 
 }

@@ -1,5 +1,8 @@
 package io.distributedlock.transaction;
 
+import java.util.ArrayList;
+import java.util.List;
+
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockOperations;
 import io.distributedlock.engine.LockTemplate;
@@ -86,7 +89,7 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 			template.setTransactionHooks(this.transactions);
 		}
 		if (bean instanceof ConfigurableTransactionManager transactionManager) {
-			addListener(transactionManager, new TransactionStart(transactionManager));
+			putFirst(transactionManager, new TransactionListener(transactionManager));
 			if (this.guard != null) {
 				addListener(transactionManager, this.guard);
 			}
@@ -95,6 +98,15 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 			this.guard.add(locks);
 		}
 		return bean;
+	}
+
+	private static void putFirst(ConfigurableTransactionManager transactionManager,
+			TransactionExecutionListener listener) {
+		List<TransactionExecutionListener> listeners = new ArrayList<>(
+				transactionManager.getTransactionExecutionListeners());
+		listeners.remove(listener);
+		listeners.add(0, listener);
+		transactionManager.setTransactionExecutionListeners(listeners);
 	}
 
 	private static void addListener(ConfigurableTransactionManager transactionManager,
