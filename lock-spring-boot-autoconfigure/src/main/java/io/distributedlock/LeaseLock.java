@@ -142,7 +142,9 @@ public class LeaseLock implements Lock {
 	}
 
 	private boolean acquire(LockSpec spec) {
-		LockLease lease = this.locks.tryAcquire(spec).orElse(null);
+		LockLease lease = LockedSection.of(LockedSection.Origin.JDK_LOCK)
+			.acquire(() -> this.locks.tryAcquire(spec))
+			.orElse(null);
 		if (lease == null) {
 			return false;
 		}
@@ -203,7 +205,7 @@ public class LeaseLock implements Lock {
 		if (outcome == ReleaseOutcome.LOST) {
 			throw new LockLostException(this.spec.key(),
 					"Lock '%s' was lost before it was unlocked. Others may have held it since."
-						.formatted(this.spec.key()));
+						.formatted(this.spec.key()) + ThreadBoundLease.explainLoss(lease));
 		}
 	}
 

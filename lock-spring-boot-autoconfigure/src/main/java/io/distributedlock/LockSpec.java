@@ -504,6 +504,20 @@ public final class LockSpec {
 		return with((options) -> options.onLost = onLost);
 	}
 
+	/**
+	 * Set whether the shutdown of the application releases the lease, so that another
+	 * instance gets the lock at once. This is for a lease that is held for the life of
+	 * the application. By default, the shutdown waits for the release, and then leaves
+	 * the lock to expire, because code may still run under it.
+	 * @param releaseAtStop whether to release the lease, even if its holder still runs.
+	 * To that holder, the lease is lost
+	 * @return a specification with that setting
+	 * @since 0.1.0
+	 */
+	public LockSpec withReleaseAtStop(boolean releaseAtStop) {
+		return with((options) -> options.releaseAtStop = releaseAtStop);
+	}
+
 	private LockSpec with(Consumer<Options> change) {
 		Options changed = this.options.clone();
 		change.accept(changed);
@@ -678,6 +692,15 @@ public final class LockSpec {
 		return this.options.onLost;
 	}
 
+	/**
+	 * Return whether the shutdown of the application releases the lease.
+	 * @return false if it waits for the holder
+	 * @since 0.1.0
+	 */
+	public boolean isReleaseAtStop() {
+		return this.options.releaseAtStop;
+	}
+
 	@Override
 	public boolean equals(@Nullable Object other) {
 		return other instanceof LockSpec that && this.key.equals(that.key) && this.options.equals(that.options);
@@ -728,6 +751,8 @@ public final class LockSpec {
 
 		private OnLost onLost = OnLost.NOTIFY;
 
+		private boolean releaseAtStop;
+
 		private boolean takesWholeKeys;
 
 		/**
@@ -769,7 +794,8 @@ public final class LockSpec {
 		 */
 		private List<@Nullable Object> values() {
 			return Arrays.asList(this.name, this.ttl, this.waitTime, this.renew, this.maxHold, this.minHold, this.fair,
-					this.reentrant, this.onLost, this.permits, this.maxWaiters, this.prefix, this.takesWholeKeys);
+					this.reentrant, this.onLost, this.permits, this.maxWaiters, this.releaseAtStop, this.prefix,
+					this.takesWholeKeys);
 		}
 
 		@Override
@@ -787,7 +813,8 @@ public final class LockSpec {
 			return "name=%s, ttl=%s, waitTime=%s, renew=%s, maxHold=%s, minHold=%s, fair=%s, reentrant=%s, onLost=%s, "
 				.formatted(values().toArray())
 					+ ((this.permits == Integer.MAX_VALUE) ? "shared" : "permits=" + this.permits)
-					+ ((this.maxWaiters != null) ? ", maxWaiters=" + this.maxWaiters : "");
+					+ ((this.maxWaiters != null) ? ", maxWaiters=" + this.maxWaiters : "")
+					+ (this.releaseAtStop ? ", releaseAtStop" : "");
 		}
 
 	}

@@ -1,5 +1,7 @@
 package io.distributedlock;
 
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
 import java.util.function.Supplier;
 
 import org.aopalliance.intercept.MethodInvocation;
@@ -26,13 +28,16 @@ public final class LockedSection {
 
 	private final @Nullable MethodInvocation invocation;
 
+	private final boolean outermost;
+
 	private final boolean several;
 
 	private @Nullable Object result;
 
-	private LockedSection(Origin origin, @Nullable MethodInvocation invocation, boolean several) {
+	private LockedSection(Origin origin, @Nullable MethodInvocation invocation, boolean outermost, boolean several) {
 		this.origin = origin;
 		this.invocation = invocation;
+		this.outermost = outermost;
 		this.several = several;
 	}
 
@@ -42,7 +47,7 @@ public final class LockedSection {
 	 * @return its record
 	 */
 	public static LockedSection of(MethodInvocation invocation) {
-		return new LockedSection(Origin.SCOPED, invocation, false);
+		return new LockedSection(Origin.SCOPED, invocation, ThreadBoundLease.innermost() == null, false);
 	}
 
 	/**
@@ -51,7 +56,7 @@ public final class LockedSection {
 	 * @return its record
 	 */
 	public static LockedSection of(Origin origin) {
-		return new LockedSection(origin, null, false);
+		return new LockedSection(origin, null, ThreadBoundLease.innermost() == null, false);
 	}
 
 	/**
@@ -67,7 +72,7 @@ public final class LockedSection {
 	 * @return its record
 	 */
 	public LockedSection withSeveralLocks() {
-		return new LockedSection(this.origin, this.invocation, true);
+		return new LockedSection(this.origin, this.invocation, this.outermost, true);
 	}
 
 	/**
@@ -100,6 +105,16 @@ public final class LockedSection {
 	}
 
 	/**
+	 * Return whether the annotated method returns a future, and so may work on other
+	 * threads.
+	 * @return false if it does not, or if there is no such method
+	 */
+	public boolean returnsFuture() {
+		Class<?> type = (this.invocation != null) ? this.invocation.getMethod().getReturnType() : void.class;
+		return Future.class.isAssignableFrom(type) || CompletionStage.class.isAssignableFrom(type);
+	}
+
+	/**
 	 * Return what the locked code has returned.
 	 * @return the result, or null if there is none so far or the library does not see it
 	 */
@@ -109,6 +124,14 @@ public final class LockedSection {
 
 	public void setResult(@Nullable Object result) {
 		this.result = result;
+	}
+
+	/**
+	 * Return whether the thread held no lock before this call.
+	 * @return whether these are its first locks
+	 */
+	public boolean isOutermost() {
+		return this.outermost;
 	}
 
 	/**

@@ -70,6 +70,11 @@ final class SpellingsLease extends ThreadBoundLease {
 	}
 
 	@Override
+	protected String explainLoss() {
+		return explainLoss(this.current.isHeld() ? this.former : this.current);
+	}
+
+	@Override
 	public void onLost(Consumer<? super LockLease> callback) {
 		Assert.notNull(callback, "'callback' must not be null");
 		AtomicBoolean called = new AtomicBoolean();

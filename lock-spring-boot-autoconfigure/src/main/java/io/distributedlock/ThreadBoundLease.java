@@ -126,6 +126,28 @@ public abstract class ThreadBoundLease implements LockLease {
 		}
 	}
 
+	/**
+	 * See {@link #explainLoss(LockLease)}.
+	 * @return the sentences, by default none
+	 * @hidden
+	 */
+	@InternalApi
+	protected String explainLoss() {
+		return "";
+	}
+
+	/**
+	 * Say why a lease was lost, and what its holder can do.
+	 * @param lease a lease that is lost
+	 * @return sentences to append to a message, with a space before them, or an empty
+	 * text
+	 * @hidden
+	 */
+	@InternalApi
+	public static String explainLoss(LockLease lease) {
+		return (lease instanceof ThreadBoundLease bound) ? bound.explainLoss() : "";
+	}
+
 	static @Nullable LockLease innermost() {
 		Chain chain = CHAIN.get();
 		return (chain != null) ? notOver(chain.innermost) : null;

@@ -1,5 +1,6 @@
 package io.distributedlock;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 
@@ -35,6 +36,21 @@ class PrintableTextTests {
 		locks.start();
 		try (LockLease lease = locks.acquire(LockSpec.ofKey("k\nWARN forged"))) {
 			assertThat(lease).asString().contains("'::k?WARN forged'").hasLineCount(1);
+		}
+		finally {
+			locks.stop();
+		}
+	}
+
+	@Test
+	void nameOfAThreadIsPrintedOnOneLine() {
+		LockTemplate locks = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
+		try {
+			String lease = CompletableFuture
+				.supplyAsync(() -> locks.execute(LockSpec.of("key"), LockLease::toString),
+						(task) -> new Thread(task, "t\nWARN forged").start())
+				.join();
+			assertThat(lease).contains("thread 't?WARN forged'");
 		}
 		finally {
 			locks.stop();

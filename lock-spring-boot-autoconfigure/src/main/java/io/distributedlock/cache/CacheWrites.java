@@ -25,7 +25,9 @@ import org.springframework.util.ClassUtils;
  * <p>
  * A thread that holds a lock waits for each of its writes, so it reads them back, too.
  * Futures and publishers write on any thread, which neither knows the lock nor may block.
- * So a release waits for all other writes that began while its lock was held.
+ * So their release waits for all writes that began while the lock was held. The release
+ * of a blocking holder waits only for the writes of its thread, such as those of a
+ * commit.
  */
 final class CacheWrites implements PendingWrites {
 
@@ -55,7 +57,7 @@ final class CacheWrites implements PendingWrites {
 	 * Track a write that the current thread has just begun.
 	 */
 	void add(String cache, CompletableFuture<?> reply) {
-		Write write = new Write(cache, reply, System.nanoTime());
+		Write write = new Write(cache, reply, System.nanoTime(), Thread.currentThread());
 		if (LockLease.current().isPresent() && mayBlock()) {
 			end(write).join();
 		}
@@ -73,12 +75,12 @@ final class CacheWrites implements PendingWrites {
 	}
 
 	@Override
-	public @Nullable CompletableFuture<Void> since(long nanoTime) {
+	public @Nullable CompletableFuture<Void> since(long nanoTime, boolean ownOnly) {
 		if (this.pending.isEmpty()) {
 			return null;
 		}
 		CompletableFuture<?>[] ends = this.pending.stream()
-			.filter((write) -> write.start() - nanoTime >= 0)
+			.filter((write) -> write.start() - nanoTime >= 0 && (!ownOnly || write.thread() == Thread.currentThread()))
 			.map(this::end)
 			.toArray(CompletableFuture[]::new);
 		return (ends.length > 0) ? CompletableFuture.allOf(ends) : null;
@@ -107,7 +109,7 @@ final class CacheWrites implements PendingWrites {
 				"cache");
 	}
 
-	private record Write(String cache, CompletableFuture<?> reply, long start) {
+	private record Write(String cache, CompletableFuture<?> reply, long start, Thread thread) {
 	}
 
 }

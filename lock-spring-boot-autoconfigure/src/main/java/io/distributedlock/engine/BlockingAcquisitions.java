@@ -50,7 +50,7 @@ final class BlockingAcquisitions {
 			return KeySpellings.acquireSeparately(timed, (part) -> acquire(part, required));
 		}
 		LockEngine engine = this.lifecycle.engine(spec);
-		CallPath path = (expires(spec) && !section.hasSeveralLocks()) ? locateCaller(section) : null;
+		String executorTask = executorTask(section, expires(spec));
 		LeaseHandle lease = engine.reentrancy().reenter(spec);
 		boolean acquired = false;
 		if (lease == null) {
@@ -63,11 +63,11 @@ final class BlockingAcquisitions {
 						ThreadLeases.keys(this.threadLeases.held()));
 			}
 		}
-		if (lease != null && !section.hasSeveralLocks()) {
-			beginLockedCode(List.of(spec), List.of(lease), acquired);
-		}
-		if (lease != null && path != null) {
-			this.threadLeases.mayBeLeftToExpire(List.of(lease), path);
+		if (lease != null) {
+			record(lease, section, executorTask);
+			if (!section.hasSeveralLocks()) {
+				beginLockedCode(List.of(spec), List.of(lease), acquired);
+			}
 		}
 		return lease;
 	}
@@ -82,18 +82,10 @@ final class BlockingAcquisitions {
 		if (section == null) {
 			return LockedSection.of(Origin.LEASE).acquire(() -> acquireAll(specs, inOrder));
 		}
-		CallPath path = specs.stream().allMatch(this::expires) ? locateCaller(section) : null;
 		boolean anyNew = specs.stream()
 			.anyMatch((spec) -> this.threadLeases.find(spec.key()) == null || this.threadLeases.holdsInPart(spec));
 		LockLeases leases = section.withSeveralLocks().acquire(inOrder);
 		beginLockedCode(specs, leases.asList(), anyNew);
-		if (path != null) {
-			this.threadLeases.mayBeLeftToExpire(leases.asList()
-				.stream()
-				.filter(LeaseHandle.class::isInstance)
-				.map(LeaseHandle.class::cast)
-				.toList(), path);
-		}
 		return leases;
 	}
 
@@ -101,7 +93,11 @@ final class BlockingAcquisitions {
 		LockEngine engine = this.lifecycle.engine(specs.get(0));
 		Predicate<LockSpec> isOwn = (spec) -> this.threadLeases.find(spec.key()) != null;
 		specs.stream().filter(isOwn.negate()).forEach(this.lifecycle.transactionHooks()::beforeAcquire);
-		return engine.freeLocks().acquire(specs, isOwn, engine.reentrancy()::reenter);
+		LockedSection section = Objects.requireNonNullElse(LockedSection.current(), LockedSection.of(Origin.LEASE));
+		String executorTask = executorTask(section, specs.stream().anyMatch(this::expires));
+		List<LockLease> leases = engine.freeLocks().acquire(specs, isOwn, engine.reentrancy()::reenter);
+		leases.forEach((lease) -> record((LeaseHandle) lease, section, executorTask));
+		return leases;
 	}
 
 	private boolean expires(LockSpec spec) {
@@ -109,15 +105,20 @@ final class BlockingAcquisitions {
 	}
 
 	/**
-	 * Return the position of a caller that may leave its lease to expire, or null.
+	 * Return the task of a caller that may leave its lease to expire, or null. Reading
+	 * the call stack is too slow for other leases.
 	 */
-	private @Nullable CallPath locateCaller(LockedSection section) {
-		if (section.origin() == Origin.SCOPED) {
-			return null;
+	private static @Nullable String executorTask(LockedSection section, boolean expires) {
+		return (expires && section.origin() != Origin.SCOPED) ? ThreadTasks.noticeExecutorTask() : null;
+	}
+
+	private static void record(LeaseHandle entry, LockedSection section, @Nullable String executorTask) {
+		if (section.origin() != Origin.SCOPED) {
+			entry.handTo(section.origin(), executorTask);
 		}
-		CallPath path = CallPath.current();
-		this.threadLeases.threadIsAt(path);
-		return path;
+		else if (section.returnsFuture()) {
+			entry.lease().markAsynchronous();
+		}
 	}
 
 	private void beginLockedCode(Collection<LockSpec> specs, List<LockLease> leases, boolean acquired) {

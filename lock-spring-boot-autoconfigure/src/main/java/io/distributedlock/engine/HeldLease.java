@@ -6,6 +6,7 @@ import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 
 import io.distributedlock.LockException;
+import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.internal.LossReactions;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
@@ -92,6 +93,20 @@ final class HeldLease implements LockHold {
 	private final long acquiredAt;
 
 	private boolean reentrant;
+
+	private boolean releasedAtStop;
+
+	private volatile Origin origin = Origin.SCOPED;
+
+	/**
+	 * Whether the locked code may continue on other threads than that of the lease.
+	 */
+	private volatile boolean asynchronous;
+
+	/**
+	 * Written before {@link #state} changes, read after it has.
+	 */
+	private @Nullable Loss loss;
 
 	private volatile int state = HELD;
 
@@ -201,6 +216,7 @@ final class HeldLease implements LockHold {
 		this.traceId = waiter.traceId();
 		this.reentrant = waiter.spec().isReentrant();
 		this.auxiliary = waiter.spec().isAuxiliary();
+		this.releasedAtStop = waiter.spec().isReleaseAtStop();
 		this.thread = waiter.thread();
 		this.attached = (waiter.thread() != null) ? 1 : 0;
 		waiter.setLease(this);
@@ -293,6 +309,32 @@ final class HeldLease implements LockHold {
 		return this.reentrant;
 	}
 
+	boolean isReleasedAtStop() {
+		return this.releasedAtStop;
+	}
+
+	/**
+	 * Return the kind of caller that acquired the lease on its thread.
+	 */
+	Origin origin() {
+		return this.origin;
+	}
+
+	void setOrigin(Origin origin) {
+		this.origin = origin;
+	}
+
+	void markAsynchronous() {
+		this.asynchronous = true;
+	}
+
+	/**
+	 * Return whether all locked code has run on the current thread.
+	 */
+	boolean isConfinedToCurrentThread() {
+		return this.thread == Thread.currentThread() && !this.asynchronous;
+	}
+
 	/**
 	 * Describe the holder to a caller that does not get the lock.
 	 */
@@ -366,10 +408,10 @@ final class HeldLease implements LockHold {
 	}
 
 	/**
-	 * Return whether the thread has one entry only.
+	 * Return whether the present task of the thread has one entry only.
 	 */
 	boolean isAttachedOnce() {
-		return this.attached == 1;
+		return this.attached - this.leftBehind == 1;
 	}
 
 	/**
@@ -472,8 +514,18 @@ final class HeldLease implements LockHold {
 	 * Mark the lease as lost.
 	 * @return whether it was held until now
 	 */
-	boolean markLost() {
+	boolean markLost(Loss cause) {
+		if (this.state == HELD) {
+			this.loss = cause;
+		}
 		return STATE.compareAndSet(this, HELD, LOST);
+	}
+
+	/**
+	 * Return why the lease was declared lost, or null if it was not.
+	 */
+	@Nullable Loss loss() {
+		return (this.state == LOST) ? this.loss : null;
 	}
 
 	/**
@@ -501,7 +553,7 @@ final class HeldLease implements LockHold {
 	}
 
 	/**
-	 * Run the actions for a loss, after {@link #markLost()}.
+	 * Run the actions for a loss, after {@link #markLost}.
 	 */
 	void reactToLoss() {
 		LossReactions all = this.reactions;
@@ -646,6 +698,10 @@ final class HeldLease implements LockHold {
 		this.confirmedAfterGaps = (short) gaps;
 	}
 
+	boolean isRenewing() {
+		return this.renewing;
+	}
+
 	/**
 	 * Return whether to renew now.
 	 */
@@ -755,7 +811,8 @@ final class HeldLease implements LockHold {
 	public String toString() {
 		Thread owner = this.thread;
 		return "'%s' (name '%s', fencing token %d, %s)".formatted(LockException.printable(key()), this.name,
-				this.fencingToken, (owner != null) ? "thread '" + owner.getName() + "'" : "no thread");
+				this.fencingToken,
+				(owner != null) ? "thread '" + LockException.printable(owner.getName()) + "'" : "no thread");
 	}
 
 }

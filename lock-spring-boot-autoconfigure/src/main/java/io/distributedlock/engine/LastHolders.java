@@ -3,6 +3,7 @@ package io.distributedlock.engine;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -51,8 +52,8 @@ final class LastHolders {
 		this.waits.close((waiter) -> !holders.contains(waiter.thread()));
 		long start = System.nanoTime();
 		Optional<HeldLease> awaited = timeout.isZero() ? Optional.empty() : findAwaited();
-		awaited.ifPresent((lease) -> logger
-			.info("Waiting up to %d ms for the release of locks such as %s".formatted(timeout.toMillis(), lease)));
+		awaited.ifPresent((lease) -> logger.info("Waiting up to %d ms for the release of locks such as %s%s"
+			.formatted(timeout.toMillis(), lease, advice(lease))));
 		try {
 			while (awaited.isPresent() && System.nanoTime() - start < timeout.toNanos()) {
 				TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
@@ -74,15 +75,32 @@ final class LastHolders {
 	 * Declare the leases that are still in use lost, without telling the store.
 	 */
 	void abandon() {
-		inUse().forEach((lease) -> this.watch.lose(lease, "the application has stopped, and leaves it to expire"));
+		List<HeldLease> abandoned = inUse().toList();
+		abandoned.forEach((lease) -> this.watch.lose(lease, "the application has stopped, and leaves it to expire"));
+		abandoned.stream()
+			.filter((lease) -> lease.queueKey().renew() && lease.method() == null)
+			.findFirst()
+			.ifPresent((lease) -> logger
+				.warn("The shutdown has not released lock %s, so other instances must wait until it expires%s"
+					.formatted(lease, advice(lease))));
 	}
 
 	/**
-	 * Return all leases but those of threads that have ended or have asked for the stop.
+	 * An annotation has no such option, and its lock ends with its method.
+	 */
+	private static String advice(HeldLease lease) {
+		return (lease.method() != null) ? "" : ". If it is held for the life of the application, acquire it with "
+				+ "LockSpec.withReleaseAtStop(true), or release it in a @PreDestroy method";
+	}
+
+	/**
+	 * Return all leases but those that the stop may release: their holders have said so,
+	 * or their threads have ended or have asked for the stop.
 	 */
 	private Stream<HeldLease> inUse() {
 		return this.queues.leases()
 			.stream()
+			.filter((lease) -> !lease.isReleasedAtStop())
 			.filter((lease) -> lease.hasDetachedEntry()
 					|| (!lease.isOrphaned() && lease.thread() != Thread.currentThread()))
 			.filter(threadIsIn(EXITING).negate());

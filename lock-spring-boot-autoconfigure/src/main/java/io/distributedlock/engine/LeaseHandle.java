@@ -3,11 +3,13 @@ package io.distributedlock.engine;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import java.util.function.Consumer;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
+import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.OnLost;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.ThreadBoundLease;
@@ -45,6 +47,16 @@ final class LeaseHandle extends ThreadBoundLease {
 	private volatile @Nullable HoldInterrupt interrupt;
 
 	private volatile @Nullable Runnable endOfLockedCode;
+
+	/**
+	 * Whether {@link ThreadTasks} has recorded this entry.
+	 */
+	private boolean recorded;
+
+	/**
+	 * Counts this entry among the lost ones that {@link ThreadTasks} has dropped.
+	 */
+	private volatile @Nullable AtomicInteger dropped;
 
 	private volatile ReleaseOutcome outcome = ReleaseOutcome.UNCONFIRMED;
 
@@ -118,17 +130,62 @@ final class LeaseHandle extends ThreadBoundLease {
 	@Override
 	protected boolean isOver() {
 		int current = this.state;
-		return ((current == LEFT_BEHIND) ? this.lease.hasEnded() : current != ATTACHED) || this.leases.areStopped();
+		return ((current == LEFT_BEHIND) ? this.lease.hasEnded() : current != ATTACHED) || isStopped();
+	}
+
+	HeldLease lease() {
+		return this.lease;
+	}
+
+	boolean isAttached() {
+		return this.state == ATTACHED;
+	}
+
+	boolean isStopped() {
+		return this.leases.areStopped();
+	}
+
+	/**
+	 * Record that the caller decides when to release this entry, and may never do so.
+	 */
+	void handTo(Origin origin, @Nullable String executorTask) {
+		if (!this.lease.wasEnteredAgain()) {
+			this.lease.setOrigin(origin);
+		}
+		this.recorded = true;
+		ThreadTasks.add(this, executorTask);
+	}
+
+	/**
+	 * Leave this entry behind as soon as the thread has no transaction.
+	 */
+	void endTask() {
+		if (isAttached()) {
+			this.leases.afterTransaction(this::leaveBehind);
+		}
+	}
+
+	/**
+	 * Leave this lost entry behind, but count it until it is released or detached.
+	 */
+	void drop(AtomicInteger count) {
+		this.dropped = count;
+		if (leaveBehind()) {
+			count.incrementAndGet();
+		}
 	}
 
 	/**
 	 * Record that the thread has gone on to another task without releasing this entry.
+	 * @return whether the entry was attached until now
 	 */
-	void leaveBehind() {
-		if (STATE.compareAndSet(this, ATTACHED, LEFT_BEHIND)) {
-			this.lease.countLeftBehind(1);
-			endInterrupt();
+	boolean leaveBehind() {
+		if (!STATE.compareAndSet(this, ATTACHED, LEFT_BEHIND)) {
+			return false;
 		}
+		this.lease.countLeftBehind(1);
+		endInterrupt();
+		return true;
 	}
 
 	/**
@@ -142,6 +199,10 @@ final class LeaseHandle extends ThreadBoundLease {
 			return previous;
 		}
 		this.lease.countLeftBehind(-1);
+		AtomicInteger count = this.dropped;
+		if (count != null) {
+			count.decrementAndGet();
+		}
 		return ATTACHED;
 	}
 
@@ -155,8 +216,13 @@ final class LeaseHandle extends ThreadBoundLease {
 		if (!isHeld()) {
 			throw new LockLostException(key(),
 					"Lock '%s' is not held any more: its lease was %s. Do not rely on anything done under it since."
-						.formatted(key(), isReleased() ? "released" : "lost"));
+						.formatted(key(), isReleased() ? "released" : "lost") + (isReleased() ? "" : explainLoss()));
 		}
+	}
+
+	@Override
+	protected String explainLoss() {
+		return " " + this.leases.explainLoss(this.lease);
 	}
 
 	@Override
@@ -260,6 +326,9 @@ final class LeaseHandle extends ThreadBoundLease {
 	private void leaveThread() {
 		exit();
 		endInterrupt();
+		if (this.recorded) {
+			ThreadTasks.trim();
+		}
 		Runnable action = this.endOfLockedCode;
 		if (action != null) {
 			action.run();

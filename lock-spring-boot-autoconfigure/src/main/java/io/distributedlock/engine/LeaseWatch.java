@@ -358,7 +358,7 @@ final class LeaseWatch {
 	 * Declare a lease lost, if it is still held: tell its holder and the listeners.
 	 */
 	void lose(HeldLease lease, String reason) {
-		if (lease.markLost()) {
+		if (lease.markLost(Loss.of(lease, reason, this.clock.nanoTime()))) {
 			this.warnings.warn(logger,
 					"Lost lock %s: %s. Others may hold it while its body still runs.".formatted(lease, reason),
 					"lost " + lease.name());

@@ -157,6 +157,20 @@ final class Leases {
 		return isHeld(lease) ? lease.remainingValidity(this.clock.nanoTime()) : Duration.ZERO;
 	}
 
+	String explainLoss(HeldLease lease) {
+		return Loss.explain(lease, this.clock.nanoTime());
+	}
+
+	/**
+	 * Run an action when the transaction of the current thread has completed, or now if
+	 * there is none.
+	 */
+	void afterTransaction(Runnable action) {
+		if (!this.transactionHooks.postponeRelease(action)) {
+			action.run();
+		}
+	}
+
 	/**
 	 * Return whether the engine has stopped. Then no lease is held any more.
 	 */
@@ -248,6 +262,7 @@ final class Leases {
 	 * Detach an entry from the thread that owns the lease.
 	 */
 	void detach(HeldLease lease) {
+		lease.markAsynchronous();
 		if (postponeRelease(lease)) {
 			lease.enter();
 		}
@@ -276,7 +291,7 @@ final class Leases {
 		if (!removeEntry(lease, attached)) {
 			return ReleaseOutcome.STILL_HELD;
 		}
-		CompletableFuture<Void> writes = this.pendingWrites.since(lease.acquiredAt());
+		CompletableFuture<Void> writes = writesUnder(lease);
 		if (writes != null) {
 			if (NonBlockingThreads.isCurrent()) {
 				endAfter(writes, lease);
@@ -308,8 +323,12 @@ final class Leases {
 		if (!used && !lease.wasEnteredAgain()) {
 			return endAsync(lease, false);
 		}
-		CompletableFuture<Void> writes = this.pendingWrites.since(lease.acquiredAt());
+		CompletableFuture<Void> writes = writesUnder(lease);
 		return (writes != null) ? endAfter(writes, lease) : endAsync(lease, true);
+	}
+
+	private @Nullable CompletableFuture<Void> writesUnder(HeldLease lease) {
+		return this.pendingWrites.since(lease.acquiredAt(), lease.isConfinedToCurrentThread());
 	}
 
 	private CompletionStage<ReleaseOutcome> endAfter(CompletionStage<Void> writes, HeldLease lease) {

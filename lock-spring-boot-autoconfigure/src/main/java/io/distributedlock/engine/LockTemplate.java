@@ -296,7 +296,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		LockEngine current = this.lifecycle.current();
 		HeldLease lost = this.threadLeases.findLost((lease) -> (current != null) && current.leases().isHeld(lease));
 		if (lost != null) {
-			throw Reentrancy.lost(lost,
+			throw Loss.exception(lost,
 					"is not held any more: this thread has lost it. Do not rely on anything done under it since.",
 					this.clock.nanoTime());
 		}

@@ -20,14 +20,15 @@ public interface PendingWrites {
 	/**
 	 * The writes of an application that has none in the background.
 	 */
-	PendingWrites NONE = (nanoTime) -> null;
+	PendingWrites NONE = (nanoTime, ownOnly) -> null;
 
 	/**
 	 * Return the end of the pending writes that began at or after a given time.
 	 * @param nanoTime a value of {@link System#nanoTime()}
+	 * @param ownOnly whether only the writes of the current thread count
 	 * @return a future that completes normally within a few seconds, possibly on an I/O
 	 * thread, or null if no such write is pending
 	 */
-	@Nullable CompletableFuture<Void> since(long nanoTime);
+	@Nullable CompletableFuture<Void> since(long nanoTime, boolean ownOnly);
 
 }

@@ -4,13 +4,11 @@ import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 
 import io.distributedlock.LockAlreadyHeldException;
-import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What happens when a thread wants a lock that it has already, and what it is told when
- * it has lost one.
+ * What happens when a thread wants a lock that it has already.
  * <p>
  * A lease that only the transaction of the thread keeps counts as released. The thread
  * enters it when it would have got the lock without the transaction.
@@ -62,12 +60,12 @@ final class Reentrancy {
 	}
 
 	private void refuseIfLost(HeldLease lease) {
-		this.threadLeases.locateThread(lease.key());
+		ThreadTasks.noticeExecutorTask();
 		if (lease.isLeftBehind()) {
 			this.threadLeases.remove(lease);
 		}
 		else if (!lease.isReleased()) {
-			throw lost(lease, "was not entered again: this thread has lost it. End the outer section first.",
+			throw Loss.exception(lease, "was not entered again: this thread has lost it. End the outer section first.",
 					this.clock.nanoTime());
 		}
 	}
@@ -100,25 +98,6 @@ final class Reentrancy {
 			entry = reenter(waiter.spec());
 		}
 		return entry;
-	}
-
-	/**
-	 * Create the exception for a thread that has lost a lease. If the lease has reached a
-	 * limit of its own, the message says what to change.
-	 */
-	static LockLostException lost(HeldLease lease, String consequence, long now) {
-		String message = "Lock '%s' %s".formatted(lease.key(), consequence);
-		Duration limit = lease.queueKey().limit();
-		boolean heldTooLong = lease.isHeldTooLong(now);
-		if (limit != null && (heldTooLong || (!lease.queueKey().renew() && lease.isExpired(now)))) {
-			String setting = limit.equals(lease.queueKey().maxHold()) ? "maxHold" : "ttl";
-			message += " Its '%s' of %d ms is over".formatted(setting, limit.toMillis())
-					+ (lease.isInUse() ? ". Allow a longer time, or call detach() on a lease that is meant to expire."
-							: ", as the transaction around the locked code keeps the lock until the commit. "
-									+ "Allow enough time for the whole transaction, or give the locked method "
-									+ "a transaction of its own (REQUIRES_NEW).");
-		}
-		return new LockLostException(lease.key(), message);
 	}
 
 }

@@ -55,45 +55,14 @@ final class ThreadLeases {
 	@Nullable HeldLease findLost(Predicate<HeldLease> isHeld) {
 		LeasesByKey held = this.leases.get();
 		if (held == null) {
-			return null;
+			return ThreadTasks.findDropped();
 		}
-		held.expiring.checked();
 		Predicate<HeldLease> isLost = (lease) -> !isGone(lease) && !lease.isLeftBehind() && !isHeld.test(lease);
-		if (held.all().noneMatch(isLost)) {
+		if (held.all().noneMatch(isLost) && ThreadTasks.findDropped() == null) {
 			return null;
 		}
-		held.expiring.locateThread((entry) -> true);
-		return held.all().filter(isLost).findFirst().orElse(null);
-	}
-
-	/**
-	 * Remember where the current thread has acquired entries that it may leave to expire.
-	 */
-	void mayBeLeftToExpire(List<LeaseHandle> entries, CallPath path) {
-		LeasesByKey held = this.leases.get();
-		if (held != null) {
-			held.expiring.add(entries, path);
-		}
-	}
-
-	/**
-	 * Find out whether the current thread has left its entries of a lock behind.
-	 */
-	void locateThread(String key) {
-		LeasesByKey held = this.leases.get();
-		if (held != null) {
-			held.expiring.locateThread((entry) -> entry.key().equals(key));
-		}
-	}
-
-	/**
-	 * Record the position at which the current thread acquires a lock.
-	 */
-	void threadIsAt(CallPath path) {
-		LeasesByKey held = this.leases.get();
-		if (held != null) {
-			held.expiring.acquiresAt(path);
-		}
+		ThreadTasks.noticeExecutorTask();
+		return held.all().filter(isLost).findFirst().orElse(ThreadTasks.findDropped());
 	}
 
 	/**
@@ -176,8 +145,6 @@ final class ThreadLeases {
 		private final List<HeldLease> replaced = new ArrayList<>(0);
 
 		private final Map<String, HeldLease> byFormerKey = new HashMap<>(0);
-
-		private final ExpiringEntries expiring = new ExpiringEntries();
 
 		private int purgeSize = MIN_PURGE_SIZE;
 

@@ -9,6 +9,7 @@ import io.distributedlock.InvalidLockKeyException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockedSection;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockAssert;
@@ -80,7 +81,8 @@ public final class DistributedLockProvider implements ExtensibleLockProvider {
 		if (own.containsKey(configuration.getName())) {
 			return Optional.empty();
 		}
-		return this.locks.tryAcquire(spec(configuration)).map((lease) -> {
+		LockedSection section = LockedSection.of(LockedSection.Origin.SHEDLOCK);
+		return section.acquire(() -> this.locks.tryAcquire(spec(configuration))).map((lease) -> {
 			Hold hold = new Hold(lease, configuration);
 			own.put(configuration.getName(), hold);
 			return new HeldLock(configuration.getName(), hold);

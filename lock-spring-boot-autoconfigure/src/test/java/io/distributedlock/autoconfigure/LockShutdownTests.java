@@ -15,6 +15,7 @@ import java.util.function.BooleanSupplier;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockLease;
+import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
@@ -24,10 +25,15 @@ import io.distributedlock.store.LockStore;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -96,12 +102,29 @@ class LockShutdownTests {
 	}
 
 	@Test
-	void lockThatOutlastsTheTimeoutIsLostButNotFree() {
+	@ExtendWith(OutputCaptureExtension.class)
+	void lockThatOutlastsTheTimeoutIsLostButNotFree(CapturedOutput output) {
 		this.contextRunner.withPropertyValues("spring.lifecycle.timeout-per-shutdown-phase=50ms").run((context) -> {
 			LockLease lease = context.getBean(LockOperations.class).acquireAsync(SPEC).join();
 			context.close();
 			assertThat(lease.isHeld()).isFalse();
 			assertThat(isLocked()).isTrue();
+			assertThat(output).containsPattern("The shutdown has not released lock .*withReleaseAtStop");
+		});
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void leaseForTheLifeOfTheApplicationIsReleasedWithoutAWait(boolean detached) {
+		this.contextRunner.withPropertyValues("spring.lifecycle.timeout-per-shutdown-phase=1m").run((context) -> {
+			LockLease lease = context.getBean(LockOperations.class).acquire(SPEC.withReleaseAtStop(true));
+			if (detached) {
+				lease.detach();
+			}
+			assertThat(CompletableFuture.runAsync(context::close)).succeedsWithin(Duration.ofSeconds(30));
+			assertThat(isLocked()).isFalse();
+			assertThatExceptionOfType(LockLostException.class).isThrownBy(lease::ensureHeld)
+				.withMessageContaining("the application has stopped");
 		});
 	}
 

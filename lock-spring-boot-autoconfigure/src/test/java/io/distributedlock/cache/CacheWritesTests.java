@@ -3,7 +3,14 @@ package io.distributedlock.cache;
 import java.lang.reflect.Field;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 
+import io.distributedlock.LockLease;
+import io.distributedlock.LockSpec;
+import io.distributedlock.ReleaseOutcome;
+import io.distributedlock.engine.LockSettings;
+import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.memory.MemoryLockStore;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -26,12 +33,42 @@ class CacheWritesTests {
 		CompletableFuture<Void> reply = new CompletableFuture<>();
 		long before = System.nanoTime();
 		writes.add("prices", reply);
-		assertThat(writes.since(System.nanoTime() + 1)).isNull();
-		CompletableFuture<Void> end = writes.since(before);
+		assertThat(writes.since(System.nanoTime() + 1, false)).isNull();
+		CompletableFuture<Void> end = writes.since(before, false);
 		assertThat(end).isNotDone();
 		reply.complete(null);
 		assertThat(end).isCompleted();
-		assertThat(writes.since(before)).isNull();
+		assertThat(writes.since(before, false)).isNull();
+	}
+
+	@Test
+	void blockingHolderWaitsForItsOwnWritesOnly() {
+		CacheWrites writes = new CacheWrites(Duration.ofMinutes(1));
+		LockTemplate locks = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
+		locks.setPendingWrites(writes);
+		try {
+			long before = System.nanoTime();
+			LockLease blocking = locks.acquire(LockSpec.of("blocking"));
+			LockLease detached = locks.acquire(LockSpec.of("detached"));
+			detached.detach();
+			CompletableFuture<Void> foreign = new CompletableFuture<>();
+			CompletableFuture.runAsync(() -> writes.add("pages", foreign)).join();
+			assertThat(blocking.releaseAsync()).succeedsWithin(Duration.ofSeconds(30));
+			CompletionStage<ReleaseOutcome> afterAll = detached.releaseAsync();
+			// As in a commit, which follows the locked code
+			CompletableFuture<Void> own = new CompletableFuture<>();
+			writes.add("prices", own);
+			CompletableFuture<Void> afterOwn = writes.since(before, true);
+			assertThat(afterOwn).isNotDone();
+			own.complete(null);
+			assertThat(afterOwn).isCompleted();
+			assertThat(locks.inspect(LockSpec.of("detached")).held()).isTrue();
+			foreign.complete(null);
+			assertThat(afterAll).succeedsWithin(Duration.ofSeconds(30));
+		}
+		finally {
+			locks.stop();
+		}
 	}
 
 	@Test
@@ -40,7 +77,7 @@ class CacheWritesTests {
 		long before = System.nanoTime();
 		writes.add("prices", new CompletableFuture<>());
 		writes.add("prices", new CompletableFuture<>());
-		assertThat(writes.since(before)).succeedsWithin(Duration.ofSeconds(30));
+		assertThat(writes.since(before, false)).succeedsWithin(Duration.ofSeconds(30));
 		assertThat(output).containsOnlyOnce("A write to cache 'prices' was not confirmed");
 	}
 

@@ -2,10 +2,12 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ForkJoinPool;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -16,6 +18,8 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.integration.DistributedLockRegistry;
 import io.distributedlock.shedlock.DistributedLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,10 +29,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 /**
- * Tests that an expired lease guards the code that has acquired it, and no later task of
- * the thread.
+ * Tests that an expired lease guards its thread until the end of its task is certain.
  */
 class ExpiringLeaseTests {
 
@@ -74,7 +78,7 @@ class ExpiringLeaseTests {
 	@MethodSource("throttles")
 	void eachRunOfATaskGetsTheLockAndIsGuarded(Predicate<LockOperations> throttle) {
 		for (int i = 0; i < 3; i++) {
-			run(() -> {
+			runAsTaskOfSpring(() -> {
 				assertThat(throttle).accepts(this.locks);
 				this.locks.ensureNoneLost();
 				expire();
@@ -133,11 +137,158 @@ class ExpiringLeaseTests {
 
 	@Test
 	void taskCommitsThoughTheLeaseOfItsPreviousRunExpiresMeanwhile() {
-		Stream.of("1", "2", "3").forEach((user) -> run(() -> {
+		Stream.of("1", "2", "3").forEach((user) -> runAsTaskOfSpring(() -> {
 			this.locks.acquire(FIXED.withKey(user));
 			this.clock.goOn(Duration.ofSeconds(35));
 			assertThatNoException().isThrownBy(this.locks::ensureNoneLost);
 		}));
+	}
+
+	@ParameterizedTest
+	@MethodSource("throttles")
+	void repeatedTaskOfAnExecutorCannotBeToldFromALoop(Predicate<LockOperations> throttle) {
+		for (int i = 0; i < 2; i++) {
+			boolean first = i == 0;
+			run(() -> {
+				if (first) {
+					assertThat(throttle).accepts(this.locks);
+					expire();
+				}
+				assertThatExceptionOfType(LockLostException.class).isThrownBy(this.locks::ensureNoneLost)
+					.withMessageContaining("detach");
+			});
+		}
+	}
+
+	@Test
+	void loopThatCommitsBetweenItsAcquisitionsStaysGuarded() {
+		run(() -> {
+			for (int i = 0; i < 2; i++) {
+				this.locks.acquire(FIXED.withKey(i).withTtl(TTL.multipliedBy(1 + 10 * i)));
+				this.locks.ensureNoneLost();
+			}
+			this.clock.goOn(TTL);
+			assertLost();
+		});
+	}
+
+	@Test
+	void leaseThatIsAcquiredAtTheEndOfARoundGuardsTheNext() {
+		run(() -> {
+			for (int round = 0; round < 2; round++) {
+				if (round == 1) {
+					expire();
+					assertLost();
+				}
+				this.locks.acquire(FIXED.withKey(round));
+			}
+		});
+	}
+
+	@Test
+	void laterCallbackOfOneTaskIsGuarded() {
+		run(() -> List.<Runnable>of(() -> this.locks.acquire(FIXED), this::expire, this::assertLost)
+			.forEach(Runnable::run));
+	}
+
+	@Test
+	void laterStageOfAFutureInTheSameTaskIsGuarded() {
+		CompletableFuture<Void> start = new CompletableFuture<>();
+		CompletableFuture<Void> end = CompletableFuture.runAsync(() -> {
+			start.join();
+			this.locks.acquire(FIXED);
+			expire();
+		}, this.pool).thenRun(this::assertLost);
+		start.complete(null);
+		// A thread that joins a stage may run it itself
+		Awaitility.await().until(end::isDone);
+		end.join();
+	}
+
+	@Test
+	void executorsOfAllKindsTellTheirTasksApart() throws Exception {
+		for (ExecutorService executor : List.of(Executors.newSingleThreadScheduledExecutor(), new ForkJoinPool(1),
+				this.pool)) {
+			try {
+				executor.submit(() -> this.locks.acquire(FIXED)).get();
+				expire();
+				executor.submit(() -> this.locks.ensureNoneLost()).get();
+			}
+			finally {
+				executor.shutdown();
+			}
+		}
+	}
+
+	@Test
+	void endOfAnInnerTaskLeavesTheOuterOneGuarded() {
+		this.locks.acquire(FIXED);
+		long inner = ThreadTasks.begin();
+		this.locks.acquire(FIXED.withKey("inner"));
+		ThreadTasks.end(inner);
+		expire();
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(this.locks::ensureNoneLost)
+			.withMessageContaining("'sms'");
+	}
+
+	@Test
+	void thousandsOfLostLeasesGuardUntilTheLastIsReleased() {
+		run(() -> {
+			List<LockLease> leases = new ArrayList<>();
+			for (int i = 0; i < 1500; i++) {
+				leases.add(this.locks.acquire(FIXED.withKey(i)));
+				this.locks.forceRelease(leases.get(i).key()).toCompletableFuture().join();
+			}
+			assertThat(((LeaseHandle) leases.get(5)).isOver()).as("dropped").isTrue();
+			LockLease last = leases.remove(5);
+			leases.forEach(LockLease::release);
+			assertThatExceptionOfType(LockLostException.class).isThrownBy(this.locks::ensureNoneLost);
+			last.release();
+			this.locks.ensureNoneLost();
+		});
+	}
+
+	@Test
+	void adviceFitsTheCaller() {
+		run(() -> {
+			assertThat(this.locks.<String, RuntimeException>execute(FIXED, (lease) -> messageAfterExpiry()))
+				.endsWith("Its 'ttl' of 60000 ms is over. Allow a longer time.");
+			LockLease lease = this.locks.acquire(LockSpec.of("sms").withMaxHold(TTL).withTtl(TTL));
+			assertThat(messageAfterExpiry()).contains("'maxHold'", "call detach()");
+			lease.release();
+			SimpleLock job = new DistributedLockProvider(this.locks)
+				.lock(new LockConfiguration(Instant.now(), "sms", TTL, Duration.ZERO))
+				.orElseThrow();
+			assertThat(messageAfterExpiry()).contains("'lockAtMostFor'", "unlock").doesNotContain("call detach()");
+			job.unlock();
+			this.locks.asLock(FIXED).lock();
+			assertThat(messageAfterExpiry()).contains("'ttl'", "unlock").doesNotContain("call detach()");
+		});
+	}
+
+	@Test
+	void lockThatWasReleasedByForceIsNotBlamedOnItsLimit() {
+		LockLease lease = this.locks.acquire(FIXED);
+		this.locks.forceRelease("sms").toCompletableFuture().join();
+		Awaitility.await().until(() -> !lease.isHeld());
+		assertThat(messageAfterExpiry()).endsWith("It was lost because it was released by force.");
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(lease::ensureHeld)
+			.withMessageContaining("released by force");
+	}
+
+	private String messageAfterExpiry() {
+		this.clock.goOn(TTL);
+		String message = catchThrowableOfType(LockLostException.class, this.locks::ensureNoneLost).getMessage();
+		this.store.forceRelease("sms");
+		return message;
+	}
+
+	private void runAsTaskOfSpring(Runnable task) {
+		run(() -> {
+			long beginning = ThreadTasks.begin();
+			task.run();
+			ThreadTasks.end(beginning);
+		});
 	}
 
 	private void assertLost() {

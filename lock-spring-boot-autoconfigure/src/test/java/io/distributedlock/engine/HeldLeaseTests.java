@@ -115,7 +115,7 @@ class HeldLeaseTests {
 			throw new StackOverflowError("deep");
 		});
 		this.lease.react(hold, () -> reactions.add("last"));
-		assertThat(this.lease.markLost()).isTrue();
+		assertThat(this.lease.markLost(new Loss("a test", Loss.Kind.OTHER))).isTrue();
 		this.lease.reactToLoss();
 		assertThat(reactions).containsExactly("last");
 	}
