@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
 
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.ClusterClientOptions;
@@ -18,6 +18,7 @@ import io.lettuce.core.cluster.event.ClusterTopologyChangedEvent;
 import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
 import io.lettuce.core.cluster.models.partitions.Partitions;
 import io.lettuce.core.cluster.models.partitions.RedisClusterNode;
+import io.lettuce.core.cluster.models.partitions.RedisClusterNode.NodeFlag;
 import io.lettuce.core.resource.ClientResources;
 import io.netty.util.concurrent.EventExecutor;
 import org.jspecify.annotations.Nullable;
@@ -27,23 +28,18 @@ import org.jspecify.annotations.Nullable;
  * replaces. Lettuce reads the topology only after several failed attempts to reconnect,
  * and then waits for every node, including the silent one.
  * <p>
- * While there are signs of trouble, this client polls a few nodes in turn, and adopts the
- * first view in which slots have a master with a higher epoch. A healthy Cluster is not
- * polled.
+ * While there are signs of trouble, this client polls the nodes in turn, at the
+ * {@link ClusterPace}. It adopts the first view in which slots have a master with a
+ * higher epoch, and otherwise the nodes and addresses of any view that is not older. A
+ * failed node without slots is left out until it is back, so that its connections are
+ * closed instead of being retried for good. A healthy Cluster is not polled.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed poll is repeated
 final class LockClusterClient extends RedisClusterClient {
 
-	private static final long INTERVAL_MILLIS = 250;
+	private static final int ROUNDS_BEFORE_REFRESH = 5;
 
-	private static final int NODES_PER_ROUND = 2;
-
-	/**
-	 * Bridges the time between two attempts to reconnect.
-	 */
-	private static final int ROUNDS_AFTER_TROUBLE = 8;
-
-	private final AtomicInteger rounds = new AtomicInteger();
+	private final ClusterPace pace = new ClusterPace(System::nanoTime);
 
 	private final Set<String> polled = ConcurrentHashMap.newKeySet();
 
@@ -57,13 +53,22 @@ final class LockClusterClient extends RedisClusterClient {
 
 	private @Nullable Future<?> previousSample;
 
+	/**
+	 * The nodes that the Cluster has declared as failed.
+	 */
+	private volatile Set<String> failed = Set.of();
+
+	private Future<?> refresh = CompletableFuture.completedFuture(null);
+
+	private int roundsWithoutView;
+
 	private int next;
 
 	LockClusterClient(ClientResources resources, List<RedisURI> seeds) {
 		super(resources, seeds);
 		this.thread = resources.eventExecutorGroup().next();
-		this.polling = this.thread.scheduleWithFixedDelay(this::poll, INTERVAL_MILLIS, INTERVAL_MILLIS,
-				TimeUnit.MILLISECONDS);
+		this.polling = this.thread.scheduleWithFixedDelay(this::poll, ClusterPace.ROUND_MILLIS,
+				ClusterPace.ROUND_MILLIS, TimeUnit.MILLISECONDS);
 	}
 
 	void pollThrough(StatefulRedisClusterConnection<?, ?> connection) {
@@ -74,7 +79,19 @@ final class LockClusterClient extends RedisClusterClient {
 	 * Note a sign that a master may be gone.
 	 */
 	void suspectFailover() {
-		this.rounds.set(ROUNDS_AFTER_TROUBLE);
+		this.pace.troubleBegins();
+	}
+
+	/**
+	 * Note an attempt to reconnect. Only the first one is news.
+	 */
+	void reconnecting(int attempt) {
+		if (attempt <= 1) {
+			this.pace.troubleBegins();
+		}
+		else {
+			this.pace.troubleLasts();
+		}
 	}
 
 	/**
@@ -99,7 +116,14 @@ final class LockClusterClient extends RedisClusterClient {
 	@Override
 	protected Partitions determinePartitions(Partitions current, Map<RedisURI, Partitions> views) {
 		Partitions picked = super.determinePartitions(current, views);
-		return views.values().stream().filter((view) -> supersedes(view, picked)).findFirst().orElse(picked);
+		Partitions latest = views.values()
+			.stream()
+			.filter((view) -> supersedes(view, picked))
+			.findFirst()
+			.orElse(picked);
+		this.failed = failedNodes(latest);
+		latest.removeAll(latest.stream().filter(LockClusterClient::isOutOfService).toList());
+		return latest;
 	}
 
 	private void poll() {
@@ -109,13 +133,23 @@ final class LockClusterClient extends RedisClusterClient {
 		}
 		this.previousSample = reply;
 		StatefulRedisClusterConnection<?, ?> cluster = this.connection;
-		if (cluster == null || this.rounds.getAndUpdate((left) -> Math.max(left - 1, 0)) == 0) {
+		int polls = (cluster != null) ? this.pace.nextRound(!this.failed.isEmpty()) : 0;
+		if (cluster == null || polls == 0) {
 			return;
 		}
-		List<RedisClusterNode> nodes = List.copyOf(cluster.getPartitions());
-		for (int i = 0; i < Math.min(NODES_PER_ROUND, nodes.size()); i++) {
+		List<RedisClusterNode> nodes = cluster.getPartitions()
+			.stream()
+			.filter((node) -> !this.failed.contains(node.getNodeId()))
+			.toList();
+		for (int i = 0; i < Math.min(polls, nodes.size()); i++) {
 			this.next = (this.next + 1) % nodes.size();
 			poll(cluster, nodes.get(this.next));
+		}
+		if (++this.roundsWithoutView >= ROUNDS_BEFORE_REFRESH && this.refresh.isDone()) {
+			// All nodes may have new addresses, to which only the configured ones lead
+			this.roundsWithoutView = 0;
+			this.refresh = CompletableFuture.completedFuture(this)
+				.thenCompose(LockClusterClient::refreshPartitionsAsync);
 		}
 	}
 
@@ -124,20 +158,32 @@ final class LockClusterClient extends RedisClusterClient {
 			CompletableFuture.completedStage(node.getUri())
 				.thenCompose((uri) -> cluster.getConnectionAsync(uri.getHost(), uri.getPort()))
 				.thenCompose((connected) -> connected.async().clusterNodes())
-				.thenAcceptAsync((view) -> adoptIfNewer(ClusterPartitionParser.parse(view)), this.thread)
+				.thenAcceptAsync((view) -> received(ClusterPartitionParser.parse(view), node.getUri()), this.thread)
 				.whenComplete((ignored, failure) -> this.polled.remove(node.getNodeId()));
 		}
 	}
 
-	private void adoptIfNewer(Partitions view) {
+	private void received(Partitions view, RedisURI source) {
 		Partitions known = getPartitions();
+		// A node that has moved may not know its own address
+		view.stream().filter((node) -> node.is(NodeFlag.MYSELF)).forEach((node) -> node.setUri(source));
 		List<RedisClusterNode> after = view.stream()
-			.filter((node) -> node.getUri() != null && !node.is(RedisClusterNode.NodeFlag.NOADDR))
+			.filter((node) -> node.getUri() != null && !node.is(NodeFlag.NOADDR) && !node.is(NodeFlag.HANDSHAKE))
+			.filter((node) -> !isOutOfService(node))
 			.filter(((ClusterClientOptions) getOptions()).getNodeFilter())
 			.toList();
-		if (!supersedes(after, known)) {
+		boolean newer = supersedes(after, known);
+		if (!newer && (!isSameCluster(after, known) || supersedes(known, view))) {
 			return;
 		}
+		this.roundsWithoutView = 0;
+		this.failed = failedNodes(view);
+		if (newer || !addresses(after).equals(addresses(known))) {
+			adopt(after, known);
+		}
+	}
+
+	private void adopt(List<RedisClusterNode> after, Partitions known) {
 		List<RedisClusterNode> before = List.copyOf(known);
 		after.forEach((node) -> node.setUri(RedisURI.builder(getFirstUri())
 			.withHost(node.getUri().getHost())
@@ -148,11 +194,33 @@ final class LockClusterClient extends RedisClusterClient {
 		getResources().eventBus().publish(new ClusterTopologyChangedEvent(before, after));
 	}
 
+	private static boolean isOutOfService(RedisClusterNode node) {
+		return node.is(NodeFlag.FAIL) && node.hasNoSlots();
+	}
+
+	private static Set<String> failedNodes(Partitions view) {
+		return view.stream()
+			.filter((node) -> node.is(NodeFlag.FAIL))
+			.map(RedisClusterNode::getNodeId)
+			.collect(Collectors.toSet());
+	}
+
+	private static Set<String> addresses(Collection<RedisClusterNode> nodes) {
+		return nodes.stream()
+			.filter((node) -> node.getUri() != null)
+			.map((node) -> node.getNodeId() + " " + node.getUri().getHost() + ":" + node.getUri().getPort())
+			.collect(Collectors.toSet());
+	}
+
+	private static boolean isSameCluster(Collection<RedisClusterNode> view, Partitions known) {
+		return view.stream().anyMatch((node) -> known.getPartitionByNodeId(node.getNodeId()) != null);
+	}
+
 	/**
 	 * Return whether a view of the same Cluster has a more recent master for some slots.
 	 */
 	static boolean supersedes(Collection<RedisClusterNode> view, Partitions known) {
-		if (view.stream().allMatch((node) -> known.getPartitionByNodeId(node.getNodeId()) == null)) {
+		if (!isSameCluster(view, known)) {
 			return false;
 		}
 		return view.stream().filter((node) -> node.getRole().isUpstream() && !node.hasNoSlots()).anyMatch((master) -> {

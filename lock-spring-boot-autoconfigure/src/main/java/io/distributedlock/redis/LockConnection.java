@@ -1,11 +1,11 @@
 package io.distributedlock.redis;
 
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
+import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.RedisErrors;
 import org.jspecify.annotations.Nullable;
 
@@ -18,9 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LockConnection<T> {
 
-	private static final long RETRY_DELAY = Duration.ofMillis(100).toNanos();
-
-	private static final long REPLACEMENT_INTERVAL = Duration.ofSeconds(1).toNanos();
+	private final BackOff backOff = new BackOff(BackOff.URGENT_LIMIT);
 
 	private final Supplier<T> connector;
 
@@ -74,7 +72,7 @@ final class LockConnection<T> {
 			return current;
 		}
 		ConnectAttempt attempt = this.latest;
-		if (attempt.mayBeRetried()) {
+		if (attempt.ended.isCompletedExceptionally() && this.backOff.isDue()) {
 			tryAgain(attempt);
 		}
 		throw RedisErrors.notConnected(this.failure);
@@ -156,12 +154,14 @@ final class LockConnection<T> {
 		try {
 			preparation.run();
 			this.connected = this.connector.get();
+			this.backOff.reset();
 			attempt.endedAt = System.nanoTime();
 			attempt.ended.complete(null);
 		}
 		catch (RuntimeException ex) {
 			Throwable cause = RedisErrors.causeWithAddress(ex);
 			this.failure = cause;
+			this.backOff.pause();
 			attempt.endedAt = System.nanoTime();
 			attempt.ended.completeExceptionally(RedisErrors.notConnected(cause));
 		}
@@ -177,12 +177,8 @@ final class LockConnection<T> {
 
 		private volatile long endedAt;
 
-		boolean mayBeRetried() {
-			return this.ended.isCompletedExceptionally() && System.nanoTime() - this.endedAt > RETRY_DELAY;
-		}
-
 		boolean mayBeReplaced() {
-			return this.ended.isDone() && System.nanoTime() - this.endedAt > REPLACEMENT_INTERVAL;
+			return this.ended.isDone() && System.nanoTime() - this.endedAt > BackOff.LIMIT.toNanos();
 		}
 
 	}

@@ -1,6 +1,5 @@
 package io.distributedlock.redis;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -8,6 +7,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 import io.distributedlock.redis.internal.ConnectionEvents;
 import io.distributedlock.redis.internal.FixedPubSubNodes;
@@ -15,16 +15,11 @@ import io.distributedlock.redis.internal.LockClientResources;
 import io.distributedlock.redis.internal.PubSubNodes;
 import io.distributedlock.redis.internal.TimeLimits;
 import io.lettuce.core.AbstractRedisClient;
-import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ClientOptions.DisconnectedBehavior;
 import io.lettuce.core.RedisClient;
-import io.lettuce.core.RedisCredentials;
-import io.lettuce.core.RedisCredentialsProvider.ImmediateRedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.TimeoutOptions;
 import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.cluster.ClusterClientOptions;
-import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
 import io.lettuce.core.codec.ByteArrayCodec;
@@ -37,14 +32,11 @@ import io.lettuce.core.resource.ClientResources;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.data.redis.connection.RedisConfiguration;
-import org.springframework.data.redis.connection.RedisPassword;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.RedisSocketConfiguration;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfiguration;
-import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
-import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration.LettuceClientConfigurationBuilder;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
-import org.springframework.data.redis.connection.lettuce.RedisCredentialsProviderFactory;
-import org.springframework.util.StringUtils;
 
 /**
  * Connects to the same Redis in the same way as the application's connection factory, but
@@ -67,18 +59,21 @@ import org.springframework.util.StringUtils;
  * until the application restarts, or for a time that the application has chosen for its
  * own data.
  * <li>With Sentinels or static nodes, connections go straight to the primary that a
- * {@link PrimaryWatch} names.
+ * {@link PrimaryWatch} names. If the application reads from the replicas of one address,
+ * they go to the one that a {@link PrimaryLookup} finds.
  * <li>Nothing is read from replicas, and there is no pool: all locks share one
  * connection.
  * </ul>
  */
 final class LockConnectionFactory extends LettuceConnectionFactory {
 
-	private static final Duration MAX_TOPOLOGY_AGE = Duration.ofSeconds(1);
-
 	private final RedisConfiguration redis;
 
 	private final ClientResources resources;
+
+	private final RedisUris uris;
+
+	private final @Nullable PrimaryLookup lookup;
 
 	private volatile @Nullable PrimaryWatch primary;
 
@@ -94,34 +89,34 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	private volatile @Nullable Throwable reconnectFailure;
 
 	LockConnectionFactory(RedisConnectionSettings application, TimeLimits limits) {
-		this(application.redis(), client(application, limits));
-	}
-
-	private LockConnectionFactory(RedisConfiguration redis, LettuceClientConfiguration client) {
-		super(redis, client);
-		this.redis = redis;
-		this.resources = client.getClientResources().orElseThrow();
+		super(application.redis(), LockClientConfiguration.of(application, limits));
+		this.redis = application.redis();
+		this.resources = getClientConfiguration().getClientResources().orElseThrow();
+		this.uris = new RedisUris(this.redis, getClientConfiguration());
+		boolean oneAddress = this.redis instanceof RedisStandaloneConfiguration
+				|| this.redis instanceof RedisSocketConfiguration;
+		this.lookup = (oneAddress && application.client().getReadFrom().isPresent())
+				? new PrimaryLookup(this.uris, limits) : null;
 	}
 
 	@Override
 	protected AbstractRedisClient createClient() {
-		RedisUris uris = new RedisUris(this.redis, getClientConfiguration());
 		if (this.redis instanceof RedisConfiguration.ClusterConfiguration configuration) {
 			ClusterClientOptions.Builder options = ((ClusterClientOptions) getClientConfiguration().getClientOptions()
 				.orElseThrow()).mutate();
 			Optional.ofNullable(configuration.getMaxRedirects()).ifPresent(options::maxRedirects);
-			LockClusterClient client = new LockClusterClient(this.resources, uris.nodes(configuration));
+			LockClusterClient client = new LockClusterClient(this.resources, this.uris.nodes(configuration));
 			client.setOptions(options.build());
 			this.cluster = client;
-			whenReconnecting(client::suspectFailover);
+			on(ReconnectAttemptEvent.class, (event) -> client.reconnecting(event.getAttempt()));
 			return client;
 		}
 		RedisClient client = (RedisClient) super.createClient();
 		if (this.redis instanceof RedisSentinelConfiguration configuration) {
-			this.primary = new PrimaryWatch(new Sentinels(configuration, uris), client);
+			this.primary = new PrimaryWatch(new Sentinels(configuration, this.uris), client);
 		}
 		else if (this.redis instanceof RedisStaticMasterReplicaConfiguration configuration) {
-			this.primary = new PrimaryWatch(new StaticNodes(uris.nodes(configuration)), client);
+			this.primary = new PrimaryWatch(new StaticNodes(this.uris.nodes(configuration)), client);
 		}
 		return client;
 	}
@@ -155,6 +150,12 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 */
 	void whenPrimaryChanged(Runnable action) {
 		Optional.ofNullable(this.primary).ifPresent((watch) -> watch.whenChanged(action));
+		on(ReconnectFailedEvent.class, (event) -> {
+			// Lettuce would try that address for good, but the replica may know a new one
+			if (lookedUpPrimary() != null) {
+				action.run();
+			}
+		});
 	}
 
 	/**
@@ -168,11 +169,27 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 * Add an action to run when a connection was lost. It must not block.
 	 */
 	void whenReconnecting(Runnable action) {
+		on(ReconnectAttemptEvent.class, (event) -> action.run());
+	}
+
+	/**
+	 * Add an action to run when a connection is ready, also after it was lost. It must
+	 * not block.
+	 */
+	void whenConnected(Runnable action) {
+		on(ConnectionActivatedEvent.class, (event) -> action.run());
+	}
+
+	private <E> void on(Class<E> type, Consumer<E> action) {
 		((ConnectionEvents) this.resources.eventBus()).listen((event) -> {
-			if (event instanceof ReconnectAttemptEvent) {
-				action.run();
+			if (type.isInstance(event)) {
+				action.accept(type.cast(event));
 			}
 		});
+	}
+
+	private @Nullable RedisURI lookedUpPrimary() {
+		return (this.lookup != null) ? this.lookup.primary() : null;
 	}
 
 	/**
@@ -250,11 +267,18 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 * Make a separate connection. In a Cluster it shares the topology with that of
 	 * {@link #connect}. Blocks.
 	 */
-	@SuppressWarnings("unchecked") // by the codec
 	RedisServers connectSeparately() {
 		PrimaryWatch watch = this.primary;
 		if (watch != null && getRequiredNativeClient() instanceof RedisClient client) {
 			return new RedisServers(watch.connect((uri) -> client.connectAsync(ByteArrayCodec.INSTANCE, uri)).join());
+		}
+		return (this.lookup != null) ? this.lookup.connect(this::connectTo) : connectTo(null);
+	}
+
+	@SuppressWarnings("unchecked") // by the codec
+	private RedisServers connectTo(@Nullable RedisURI server) {
+		if (server != null && getRequiredNativeClient() instanceof RedisClient client) {
+			return new RedisServers(client.connect(ByteArrayCodec.INSTANCE, server));
 		}
 		return new RedisServers(doCreateConnectionProvider(getRequiredNativeClient(), ByteArrayCodec.INSTANCE)
 			.getConnection(StatefulConnection.class));
@@ -277,89 +301,13 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 		if (watch != null && getRequiredNativeClient() instanceof RedisClient client) {
 			return watch.connect((uri) -> client.connectPubSubAsync(StringCodec.UTF8, uri));
 		}
+		RedisURI server = lookedUpPrimary();
+		if (server != null && getRequiredNativeClient() instanceof RedisClient client) {
+			return client.connectPubSubAsync(StringCodec.UTF8, server);
+		}
 		return doCreateConnectionProvider(getRequiredNativeClient(), StringCodec.UTF8)
 			.getConnectionAsync(StatefulRedisPubSubConnection.class)
 			.thenApply((connection) -> (StatefulRedisPubSubConnection<String, String>) connection);
-	}
-
-	private static LettuceClientConfiguration client(RedisConnectionSettings settings, TimeLimits limits) {
-		LettuceClientConfiguration application = settings.client();
-		LettuceClientConfigurationBuilder builder = LettuceClientConfiguration.builder();
-		if (application.isUseSsl()) {
-			builder.useSsl().verifyPeer(application.getVerifyMode());
-			if (application.isStartTls()) {
-				builder.useSsl().startTls();
-			}
-		}
-		application.getClientName().ifPresent(builder::clientName);
-		boolean cluster = RedisConfiguration.isClusterConfiguration(settings.redis());
-		return builder.clientOptions(options(application, cluster))
-			.clientResources(LockClientResources.create(application.getClientResources(), limits, cluster))
-			.redisCredentialsProviderFactory(
-					application.getRedisCredentialsProviderFactory().orElseGet(CurrentCredentials::new))
-			.commandTimeout(application.getCommandTimeout())
-			.shutdownTimeout(application.getShutdownTimeout())
-			.shutdownQuietPeriod(application.getShutdownQuietPeriod())
-			.build();
-	}
-
-	private static ClientOptions options(LettuceClientConfiguration client, boolean cluster) {
-		ClientOptions options = client.getClientOptions().orElseGet(() -> ClientOptions.builder().build());
-		ClientOptions.Builder builder = cluster ? clusterOptions(options) : options.mutate();
-		return builder.autoReconnect(true)
-			.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)
-			.timeoutOptions(timeoutOptions(client, options.getTimeoutOptions()))
-			.build();
-	}
-
-	private static TimeoutOptions timeoutOptions(LettuceClientConfiguration client, TimeoutOptions application) {
-		boolean isDefault = application.isApplyConnectionTimeout()
-				&& client.getCommandTimeout().equals(RedisURI.DEFAULT_TIMEOUT_DURATION);
-		return isDefault ? TimeoutOptions.create() : application;
-	}
-
-	@SuppressWarnings("deprecation") // needed for Lettuce 6, the default in 7
-	private static ClientOptions.Builder clusterOptions(ClientOptions application) {
-		ClusterClientOptions options = ClusterClientOptions.builder(application).build();
-		ClusterTopologyRefreshOptions refresh = options.getTopologyRefreshOptions();
-		// The application's triggers are not copied: all of them are enabled
-		Duration age = refresh.getAdaptiveRefreshTimeout();
-		return options.mutate()
-			.topologyRefreshOptions(ClusterTopologyRefreshOptions.builder()
-				.dynamicRefreshSources(refresh.useDynamicRefreshSources())
-				.closeStaleConnections(refresh.isCloseStaleConnections())
-				.enablePeriodicRefresh(refresh.isPeriodicRefreshEnabled())
-				.refreshPeriod(refresh.getRefreshPeriod())
-				.enableAllAdaptiveRefreshTriggers()
-				.adaptiveRefreshTriggersTimeout((age.compareTo(MAX_TOPOLOGY_AGE) < 0) ? age : MAX_TOPOLOGY_AGE)
-				.build());
-	}
-
-	/**
-	 * Reads user and password of the application's configuration each time a connection
-	 * is made, so that a password that has been changed there is used. Providers are
-	 * immediate: with others Lettuce may call a connection ready a moment before it
-	 * accepts commands.
-	 */
-	private static final class CurrentCredentials implements RedisCredentialsProviderFactory {
-
-		@Override
-		public ImmediateRedisCredentialsProvider createCredentialsProvider(RedisConfiguration redis) {
-			return () -> credentials(RedisConfiguration.getUsernameOrElse(redis, () -> null),
-					RedisConfiguration.getPasswordOrElse(redis, RedisPassword::none));
-		}
-
-		@Override
-		public ImmediateRedisCredentialsProvider createSentinelCredentialsProvider(RedisSentinelConfiguration redis) {
-			return () -> credentials(redis.getSentinelUsername(), redis.getSentinelPassword());
-		}
-
-		private static RedisCredentials credentials(@Nullable String username, RedisPassword password) {
-			return StringUtils.hasText(username)
-					? RedisCredentials.just(username, password.isPresent() ? password.get() : new char[0])
-					: RedisCredentials.just(null, password.isPresent() ? password.get() : null);
-		}
-
 	}
 
 }

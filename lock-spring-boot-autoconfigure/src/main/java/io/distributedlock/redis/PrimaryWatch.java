@@ -12,6 +12,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 import io.distributedlock.redis.PrimarySource.Report;
+import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.LockClientResources;
 import io.distributedlock.redis.internal.RedisErrors;
@@ -49,6 +50,12 @@ final class PrimaryWatch {
 	private final List<Server> servers;
 
 	private final Future<?> polling;
+
+	/**
+	 * One for all servers that need a new connection. After an outage of the network they
+	 * then reply in the same round, so that none seems to lag behind the others.
+	 */
+	private final BackOff backOff = new BackOff(BackOff.LIMIT);
 
 	/**
 	 * The attempts to connect that a new primary makes obsolete.
@@ -108,6 +115,11 @@ final class PrimaryWatch {
 	 * Replace the polling connections, as a host name may stand for another server now.
 	 */
 	void reconnect() {
+		outdateConnections();
+		this.backOff.reset();
+	}
+
+	private void outdateConnections() {
 		this.servers.forEach((server) -> server.outdated = true);
 	}
 
@@ -130,7 +142,8 @@ final class PrimaryWatch {
 			choose();
 		}
 		this.settled = !reports().isEmpty();
-		this.servers.forEach(Server::poll);
+		boolean mayConnect = this.servers.stream().anyMatch((server) -> server.outdated) && this.backOff.tryAttempt();
+		this.servers.stream().filter((server) -> mayConnect || !server.outdated).forEach(Server::poll);
 	}
 
 	private List<Report> reports() {
@@ -153,7 +166,7 @@ final class PrimaryWatch {
 				.orElseGet(() -> new RedisException("none of the configured nodes is a primary"));
 			this.primary.completeExceptionally(failure);
 			this.primary = CompletableFuture.failedFuture(failure);
-			reconnect();
+			outdateConnections();
 		}
 	}
 
@@ -214,6 +227,9 @@ final class PrimaryWatch {
 
 		private void polled(@Nullable Report received, @Nullable Throwable failed) {
 			this.busy = false;
+			if (failed != null && this.failure == null) {
+				PrimaryWatch.this.backOff.reset();
+			}
 			this.failure = failed;
 			if (received != null) {
 				this.report = received;

@@ -195,6 +195,9 @@ public final class RedisLockStore implements LockStore {
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
 		RedisSession current = session();
 		Action action = waitAction(current.hints());
+		if (current.hintCheck() != null) {
+			current.hintCheck().waiting();
+		}
 		return current.inEachSlot(requests, (inSlot) -> {
 			List<LockCommand> commands = inSlot.stream()
 				.map((request) -> new LockCommand(action, this.keys, request))
@@ -306,7 +309,10 @@ public final class RedisLockStore implements LockStore {
 	@Override
 	public void verifyListening() {
 		RedisSession current = this.session;
-		if (current != null) {
+		if (current != null && current.hintCheck() != null) {
+			current.hintCheck().missed();
+		}
+		else if (current != null) {
 			current.hints().verify();
 		}
 	}
@@ -348,8 +354,16 @@ public final class RedisLockStore implements LockStore {
 		});
 		factory.whenPrimaryChanged(() -> connection.replace(replaced));
 		factory.whenReconnecting(hints::verify);
+		HintCheck hintCheck = this.cluster ? null
+				: new HintCheck(hints, () -> checks.isHeard(channel), System::nanoTime);
+		if (hintCheck != null) {
+			factory.whenConnected(hintCheck::connected);
+		}
+		if (guard != null && !this.cluster) {
+			factory.whenReconnecting(guard::suspectSwitch);
+		}
 		this.session = new RedisSession(factory, connection, batcher, new ClusterSlots(this.keys, this.cluster), hints,
-				checks, guard);
+				hintCheck, checks, guard);
 		CompletionStage<Void> connected = (guard != null)
 				? connection.firstAttempt().thenCompose((ignored) -> guard.firstAttempt()) : connection.firstAttempt();
 		CompletionStage<Void> batched = connection.firstAttempt()

@@ -24,11 +24,14 @@ import org.jspecify.annotations.Nullable;
  * @param batcher sends acquisitions and releases
  * @param slots splits requests for a Cluster
  * @param hints receives messages
+ * @param hintCheck finds out whether they arrive, or null in a Cluster, where all nodes
+ * are subscribed by their own addresses
  * @param checks finds out what the server supports
  * @param guard waits for replicas, or null if none are required
  */
 record RedisSession(LockConnectionFactory factory, LockConnection<RedisServers> connection, CommandBatcher batcher,
-		ClusterSlots slots, HintSubscription hints, ServerChecks checks, @Nullable ReplicationGuard guard) {
+		ClusterSlots slots, HintSubscription hints, @Nullable HintCheck hintCheck, ServerChecks checks,
+		@Nullable ReplicationGuard guard) {
 
 	<T, R> CompletionStage<R> run(LuaScript script, ScriptOutputType output, Function<T, R> reader, byte[][] keys,
 			byte[]... arguments) {

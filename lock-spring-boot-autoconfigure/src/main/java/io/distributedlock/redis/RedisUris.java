@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 
 import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
@@ -11,19 +12,37 @@ import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Makes the addresses of single servers, with the credentials and TLS settings of the
  * application. Spring Data keeps its own ones private.
- *
- * @param redis the configuration of the application
- * @param client the settings of the client for locks
  */
-record RedisUris(RedisConfiguration redis, LettuceClientConfiguration client) {
+final class RedisUris {
+
+	private final RedisConfiguration redis;
+
+	private final LettuceClientConfiguration client;
+
+	/**
+	 * Created once, as the application's factory may call a vault or start a thread.
+	 */
+	private final SingletonSupplier<Optional<RedisCredentialsProvider>> credentials;
+
+	/**
+	 * Create the addresses.
+	 * @param redis the configuration of the application
+	 * @param client the settings of the client for locks
+	 */
+	RedisUris(RedisConfiguration redis, LettuceClientConfiguration client) {
+		this.redis = redis;
+		this.client = client;
+		this.credentials = SingletonSupplier.of(() -> client.getRedisCredentialsProviderFactory()
+			.map((factory) -> factory.createCredentialsProvider(redis)));
+	}
 
 	RedisURI node(String host, int port) {
-		RedisURI uri = uri(host, port,
-				this.client.getRedisCredentialsProviderFactory().orElseThrow().createCredentialsProvider(this.redis));
+		RedisURI uri = uri(host, port, this.credentials.obtain().orElse(null));
 		uri.setDatabase(RedisConfiguration.getDatabaseOrElse(this.redis, () -> 0));
 		return uri;
 	}

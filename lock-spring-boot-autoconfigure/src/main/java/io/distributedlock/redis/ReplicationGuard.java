@@ -64,6 +64,8 @@ final class ReplicationGuard {
 
 	private final ConcurrentMap<String, Backlog> byServer = new ConcurrentHashMap<>();
 
+	private final AtomicBoolean mayBeLeftBehind = new AtomicBoolean();
+
 	/**
 	 * Create a guard that begins to connect.
 	 * @param connector makes a separate connection
@@ -83,6 +85,14 @@ final class ReplicationGuard {
 	 */
 	void reconnect(Throwable reason) {
 		this.connection.replace(reason);
+	}
+
+	/**
+	 * Note that a connection was lost. If that for acquisitions comes back to another
+	 * server behind the same address, this one stays on a server that lacks new locks.
+	 */
+	void suspectSwitch() {
+		this.mayBeLeftBehind.set(true);
 	}
 
 	/**
@@ -232,8 +242,12 @@ final class ReplicationGuard {
 				confirmed.completeExceptionally(failure);
 			}
 			else if (held == 0) {
-				confirmed.completeExceptionally(new LockStoreUnavailableException(
-						"the lock was lost before it was known whether replicas have it", null));
+				LockStoreException lost = new LockStoreUnavailableException(
+						"the lock was lost before it was known whether replicas have it", null);
+				if (this.mayBeLeftBehind.getAndSet(false)) {
+					reconnect(lost);
+				}
+				confirmed.completeExceptionally(lost);
 			}
 			else if (replicas < this.required.count()) {
 				confirmed.completeExceptionally(new LockNotReplicatedException(

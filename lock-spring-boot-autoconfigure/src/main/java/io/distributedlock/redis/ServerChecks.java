@@ -1,6 +1,5 @@
 package io.distributedlock.redis;
 
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
@@ -10,6 +9,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockStoreException;
+import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.PublishCheck;
 import io.distributedlock.redis.internal.RedisErrors;
@@ -31,8 +31,6 @@ final class ServerChecks {
 	 * With two equal shards, all of them are on one once in two billion checks.
 	 */
 	private static final int BATCH_KEYS = 32;
-
-	private static final long RETRY_DELAY = Duration.ofSeconds(1).toNanos();
 
 	private final Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection;
 
@@ -59,7 +57,7 @@ final class ServerChecks {
 	CompletionStage<Void> whenBatchesAreSafe(Runnable action) {
 		return commands().thenCompose(this::isOneServer).exceptionally((failure) -> {
 			if (!RedisErrors.isForDifferentSlots(failure)) {
-				this.retryAt = System.nanoTime() + RETRY_DELAY;
+				this.retryAt = System.nanoTime() + BackOff.LIMIT.toNanos();
 				this.undecided.set(action);
 			}
 			return false;
@@ -95,6 +93,15 @@ final class ServerChecks {
 	 */
 	CompletionStage<?> publish(String channel) {
 		return commands().thenCompose((commands) -> PublishCheck.run(commands, unusedKey(), channel));
+	}
+
+	/**
+	 * Return whether a message of a script reaches a subscriber. The key is always the
+	 * same, so that a proxy always chooses the same shard.
+	 */
+	CompletionStage<Boolean> isHeard(String channel) {
+		byte[] key = this.keys.fence("distributed-lock-start");
+		return commands().thenCompose((commands) -> PublishCheck.run(commands, key, channel));
 	}
 
 	/**

@@ -7,10 +7,13 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.MovableAddress;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.RedisServerTest;
 import io.distributedlock.testsupport.SharedRedis;
 import io.distributedlock.testsupport.TlsProxy;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -41,13 +44,16 @@ class RedisTlsIntegrationTests {
 	@SharedRedis
 	private RedisServerProcess redis;
 
+	private MovableAddress address;
+
 	private TlsProxy tls;
 
 	private ApplicationContextRunner application;
 
 	@BeforeEach
 	void createApplication() {
-		this.tls = new TlsProxy(this.redis);
+		this.address = new MovableAddress(this.redis);
+		this.tls = new TlsProxy(this.address);
 		this.application = new ApplicationContextRunner()
 			.withConfiguration(AutoConfigurations.of(SslAutoConfiguration.class, DataRedisAutoConfiguration.class,
 					DistributedLockAutoConfiguration.class))
@@ -89,6 +95,24 @@ class RedisTlsIntegrationTests {
 			.withPropertyValues(bundle("truststore"))
 			.run((context) -> assertThatExceptionOfType(LockStoreUnavailableException.class)
 				.isThrownBy(() -> context.getBean(LockOperations.class).acquire(SPEC)));
+	}
+
+	@Test
+	void connectionToAHungServerIsGivenUpAlthoughTheProxySendsSessionTickets() {
+		try (FaultProxy hung = new FaultProxy(this.redis)) {
+			hung.dropRequests();
+			this.application.withPropertyValues("spring.data.redis.ssl.bundle=redis")
+				.withPropertyValues(bundle("keystore"))
+				.withPropertyValues(bundle("truststore"))
+				.run((context) -> {
+					this.address.moveTo(hung);
+					this.redis.cli("CLIENT", "KILL", "TYPE", "normal");
+					Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> hung.acceptedConnections() > 0);
+					this.address.moveTo(this.redis);
+					// Less than the 20 s after which a ping would end the connection
+					context.getBean(LockOperations.class).acquire(SPEC.withWaitTime(Duration.ofSeconds(15))).close();
+				});
+		}
 	}
 
 	private String[] bundle(String store) {

@@ -1,6 +1,5 @@
 package io.distributedlock.redis.internal;
 
-import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -49,8 +48,6 @@ public final class HintSubscription {
 	 */
 	public static final String REVOKED = "revoked ";
 
-	private static final long RETRY_DELAY = Duration.ofSeconds(1).toNanos();
-
 	/**
 	 * The round trips of a subscription, with its handshake. After the time for them, the
 	 * nodes that are subscribed are enough.
@@ -58,8 +55,6 @@ public final class HintSubscription {
 	private static final int ROUND_TRIPS = 5;
 
 	private static final int FAILURES_BEFORE_WARNING = 3;
-
-	private static final long MIN_VERIFY_INTERVAL = Duration.ofSeconds(1).toNanos();
 
 	private final String server;
 
@@ -142,7 +137,7 @@ public final class HintSubscription {
 	 */
 	public void open() {
 		Long failed = this.failedAt;
-		boolean wait = failed != null && System.nanoTime() - failed < RETRY_DELAY;
+		boolean wait = failed != null && System.nanoTime() - failed < BackOff.LIMIT.toNanos();
 		if (!wait) {
 			connectIf(State.IDLE);
 		}
@@ -179,14 +174,21 @@ public final class HintSubscription {
 	public void verify() {
 		Long verified = this.verifiedAt;
 		long now = System.nanoTime();
-		if (verified == null || now - verified >= MIN_VERIFY_INTERVAL) {
+		if (verified == null || now - verified >= BackOff.LIMIT.toNanos()) {
 			this.verifiedAt = now;
-			// An error is an answer, too. Without any, SilenceHandler closes the
-			// connection
-			this.subscribed.forEach((connection) -> connection.async()
-				.ping()
-				.whenComplete((pong, failure) -> logger.trace("Alive: " + connection, failure)));
+			ping();
 		}
+	}
+
+	/**
+	 * Send a request on each connection. An error is a reply, too. Without any,
+	 * {@link SilenceHandler} closes the connection.
+	 * @return a stage that ends when all requests have, and never fails
+	 */
+	public CompletionStage<Void> ping() {
+		return CompletableFuture.allOf(this.subscribed.stream()
+			.map((connection) -> connection.async().ping().exceptionally((failure) -> "").toCompletableFuture())
+			.toArray(CompletableFuture[]::new));
 	}
 
 	/**
@@ -200,7 +202,7 @@ public final class HintSubscription {
 					subscribe(connected).whenComplete((ignored, failure) -> subscribeToMissingNodes(connected));
 				}
 			};
-			LockTimer.SHARED.schedule(() -> inBackground(retry), RETRY_DELAY);
+			LockTimer.SHARED.schedule(() -> inBackground(retry), BackOff.LIMIT.toNanos());
 		}
 	}
 

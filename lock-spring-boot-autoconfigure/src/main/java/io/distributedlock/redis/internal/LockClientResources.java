@@ -22,8 +22,7 @@ import io.netty.handler.flush.FlushConsolidationHandler;
  * application, with three differences:
  * <ul>
  * <li>The next attempt to reconnect comes soon. By default Lettuce waits up to 30
- * seconds, but locks must be available soon after Redis is. The attempts also make
- * Lettuce ask a Cluster for its new master.
+ * seconds, but locks must be available soon after Redis is.
  * <li>Silent connections are closed: see {@link SilenceHandler}. Attempts to connect to a
  * silent host end as soon.
  * <li>Events have their own bus, so that all of them are about connections for locks.
@@ -34,8 +33,6 @@ import io.netty.handler.flush.FlushConsolidationHandler;
  */
 @InternalApi
 public final class LockClientResources {
-
-	private static final Duration MAX_RECONNECT_DELAY = Duration.ofMillis(500);
 
 	private static final int COMMANDS_PER_PACKET = 8;
 
@@ -123,7 +120,7 @@ public final class LockClientResources {
 			@Override
 			public Duration createDelay(long attempt) {
 				Duration wanted = delay.createDelay(attempt);
-				return (wanted.compareTo(MAX_RECONNECT_DELAY) < 0) ? wanted : MAX_RECONNECT_DELAY;
+				return (wanted.compareTo(BackOff.URGENT_LIMIT) < 0) ? wanted : BackOff.URGENT_LIMIT;
 			}
 
 		};
@@ -132,7 +129,7 @@ public final class LockClientResources {
 	/**
 	 * Adds a {@link SilenceHandler} to each connection.
 	 *
-	 * @param application the customizer of the application, which is applied first
+	 * @param application the customizer of the application
 	 * @param limits the time limits
 	 * @param cluster whether to let commands share a packet, too
 	 * @param warm whether a connection has been made. The first one is slow, as it loads
@@ -148,9 +145,11 @@ public final class LockClientResources {
 
 		@Override
 		public void afterChannelInitialized(Channel channel) {
+			// Before the application's handlers are added: those that it puts in front,
+			// for TLS or a tunnel, must be nearer to the socket
+			new SilenceHandler(this.limits).addTo(channel.pipeline());
 			this.application.afterChannelInitialized(channel);
 			LettuceThreads.add(Objects.requireNonNullElse(channel.eventLoop().parent(), channel.eventLoop()));
-			channel.pipeline().addFirst(new SilenceHandler(this.limits));
 			if (this.cluster) {
 				channel.pipeline().addFirst(new FlushConsolidationHandler(COMMANDS_PER_PACKET, true));
 			}

@@ -8,7 +8,7 @@ import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 
 /**
- * Finds out whether scripts can publish.
+ * Finds out whether scripts can publish, and whether their server has a subscriber.
  *
  * @since 0.1.0
  * @hidden
@@ -26,18 +26,22 @@ public final class PublishCheck {
 	 * @param commands the connection
 	 * @param key any key that the Redis user may use
 	 * @param channel the channel of this instance
-	 * @return a stage that fails with an {@link UnsupportedOperationException} if scripts
-	 * cannot publish
+	 * @return false if the server has counted no subscriber. Fails with an
+	 * {@link UnsupportedOperationException} if scripts cannot publish
 	 */
-	public static CompletionStage<Void> run(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[] key,
+	public static CompletionStage<Boolean> run(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[] key,
 			String channel) {
 		return PUBLISH
 			.runSource(commands, ScriptOutputType.VALUE, Replies::text, new byte[][] { key },
 					channel.getBytes(StandardCharsets.UTF_8))
-			.thenAccept((error) -> {
-				if (!error.isEmpty() && !RedisErrors.isTemporary(error)) {
-					throw new UnsupportedOperationException("PUBLISH in a script: " + error);
+			.thenApply((reply) -> {
+				if (reply.equals("0")) {
+					return false;
 				}
+				if (!reply.isEmpty() && !RedisErrors.isTemporary(reply)) {
+					throw new UnsupportedOperationException("PUBLISH in a script: " + reply);
+				}
+				return true;
 			});
 	}
 

@@ -72,6 +72,14 @@ public final class RedisErrors {
 			"Check the user name and password of the Redis connection.");
 
 	/**
+	 * Remedies for temporary errors that a wrong address makes permanent.
+	 */
+	private static final Map<String, String> REMEDIES_OF_ADDRESSES = Map.of("MOVED",
+			"If 'spring.data.redis.host' is a node of a Cluster, set 'spring.data.redis.cluster.nodes' instead.",
+			"READONLY", "If 'spring.data.redis.host' is a replica, name the primary instead, "
+					+ "or list all nodes in 'spring.data.redis.masterreplica.nodes'.");
+
+	/**
 	 * Remedies for errors of managed services that refuse commands.
 	 */
 	private static final Map<Pattern, String> REMEDIES_OF_SERVICES = Map.of(
@@ -188,8 +196,12 @@ public final class RedisErrors {
 	}
 
 	private static String describe(Throwable failure) {
-		return (failure instanceof CancellationException) ? "the connection was lost"
-				: String.valueOf(failure.getMessage());
+		if (failure instanceof CancellationException) {
+			return "the connection was lost";
+		}
+		String message = String.valueOf(failure.getMessage());
+		String remedy = REMEDIES_OF_ADDRESSES.get(code(message));
+		return (remedy != null) ? withoutFullStop(message) + ". " + remedy : message;
 	}
 
 	private static boolean isRefusal(Throwable failure) {

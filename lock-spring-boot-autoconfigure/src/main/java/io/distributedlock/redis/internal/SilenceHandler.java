@@ -12,7 +12,10 @@ import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandType;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelPipeline;
 import io.netty.channel.ChannelPromise;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
@@ -82,6 +85,29 @@ final class SilenceHandler extends ChannelDuplexHandler {
 		this.ping = ping;
 	}
 
+	/**
+	 * Add this handler where it sees only what Redis sends. A proxy that ends TLS sends
+	 * records of its own, such as session tickets, even if its Redis hangs.
+	 */
+	void addTo(ChannelPipeline pipeline) {
+		ChannelHandlerContext tls = pipeline.context(SslHandler.class);
+		if (tls != null) {
+			pipeline.addAfter(tls.name(), null, this);
+		}
+		else {
+			pipeline.addFirst(this);
+		}
+	}
+
+	@Override
+	public void userEventTriggered(ChannelHandlerContext context, Object event) {
+		if (event instanceof SslHandshakeCompletionEvent) {
+			// The first request leaves only now
+			this.waitingSince = this.nanoTime.getAsLong();
+		}
+		context.fireUserEventTriggered(event);
+	}
+
 	@Override
 	public void channelActive(ChannelHandlerContext context) {
 		pingLater(context);
@@ -149,7 +175,8 @@ final class SilenceHandler extends ChannelDuplexHandler {
 		else {
 			logger.debug("Redis at %s has not replied for %d ms, connecting again"
 				.formatted(context.channel().remoteAddress(), TimeUnit.NANOSECONDS.toMillis(silentFor)));
-			context.close();
+			// Past TLS, which would first wait for a full socket to take its last record
+			context.pipeline().firstContext().close();
 		}
 	}
 

@@ -9,7 +9,6 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -19,6 +18,7 @@ import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Warnings;
+import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.EvictionPolicy;
 import io.distributedlock.redis.internal.PublishCheck;
@@ -53,10 +53,6 @@ final class Node {
 	 */
 	private static final Pattern WRONG_KIND = Pattern
 		.compile("^(CROSSSLOT|CLUSTERDOWN|MOVED|ASK|TRYAGAIN)\\b|unknown command");
-
-	private static final long MIN_RECONNECT_DELAY = Duration.ofMillis(20).toNanos();
-
-	private static final long MAX_RECONNECT_DELAY = Duration.ofSeconds(1).toNanos();
 
 	private static final int MAX_LEFTOVERS = 10_000;
 
@@ -101,7 +97,7 @@ final class Node {
 
 	private final Warnings warnings = new Warnings();
 
-	private int failedAttempts;
+	private final BackOff backOff = new BackOff(BackOff.LIMIT);
 
 	private volatile boolean closed;
 
@@ -285,7 +281,7 @@ final class Node {
 
 		});
 		this.lastRun = run;
-		this.failedAttempts = 0;
+		this.backOff.reset();
 		this.problem = null;
 		this.refusal = null;
 		this.heartbeatAskedAt = null;
@@ -337,7 +333,7 @@ final class Node {
 			this.quorum.nodeLost(this);
 			logger.debug("Lost the connection to Redlock node %s".formatted(address()));
 			this.problem = null;
-			this.quorum.timer().schedule(this::connect, MIN_RECONNECT_DELAY);
+			this.quorum.timer().schedule(this::connect, this.backOff.pause());
 		}
 	}
 
@@ -348,8 +344,7 @@ final class Node {
 			return;
 		}
 		logger.debug("Could not connect to Redlock node %s, trying again".formatted(address()), cause);
-		long delay = Math.min(MIN_RECONNECT_DELAY << Math.min(this.failedAttempts++, 16), MAX_RECONNECT_DELAY);
-		this.quorum.timer().schedule(this::connect, delay / 2 + ThreadLocalRandom.current().nextLong(delay / 2));
+		this.quorum.timer().schedule(this::connect, this.backOff.pause());
 		this.firstAttempt.completeExceptionally(RedisErrors.notConnected(cause));
 	}
 

@@ -31,6 +31,13 @@ class RedisErrorsTests {
 			.hasMessageContaining(message);
 	}
 
+	@Test
+	void redirectionNamesThePropertyForACluster() {
+		assertThat(RedisErrors.translate(new RedisCommandExecutionException("MOVED 7629 10.0.0.2:6379")))
+			.isInstanceOf(LockStoreUnavailableException.class)
+			.hasMessageContainingAll("MOVED 7629 10.0.0.2:6379", "'spring.data.redis.cluster.nodes'");
+	}
+
 	@ParameterizedTest
 	@CsvSource(delimiter = '|', value = {
 			"WRONGTYPE Operation against a key holding the wrong kind of value|key-prefix",

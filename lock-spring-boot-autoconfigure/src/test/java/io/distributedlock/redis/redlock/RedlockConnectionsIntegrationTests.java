@@ -176,6 +176,7 @@ class RedlockConnectionsIntegrationTests {
 		assertThat(
 				CompletableFuture.supplyAsync(() -> locks.tryAcquire(spec.withWaitTime(Duration.ofMillis(300)))).join())
 			.isEmpty();
+		await().until(() -> this.nodes.stream().allMatch((node) -> node.commandCalls().containsKey("subscribe")));
 		this.nodes.forEach((node) -> node.cli("SCRIPT", "FLUSH"));
 		this.nodes.get(0).cli("DEL", "lock:{k}");
 		await().until(() -> this.nodes.get(0).cli("EXISTS", "lock:{k}").equals(1L));

@@ -1,0 +1,103 @@
+package io.distributedlock.redis;
+
+import java.time.Duration;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+import io.distributedlock.redis.internal.BackOff;
+import io.distributedlock.redis.internal.HintSubscription;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+/**
+ * Finds out whether this instance listens on the server that runs its scripts, and
+ * subscribes again if not. After a switch behind one address, the subscription can stay
+ * on the former primary, which replies to pings and, as a replica, even passes messages
+ * on. But the new primary counts no subscriber, so it takes the waiters of this instance
+ * for dead. The check therefore lets a script publish, and reads that count.
+ */
+@SuppressWarnings("FutureReturnValueIgnored") // a failed check is repeated
+final class HintCheck {
+
+	private static final Log logger = LogFactory.getLog(HintCheck.class);
+
+	/**
+	 * Waiters ask again once a second.
+	 */
+	private static final int RECHECKS_PER_CHECK = 10;
+
+	/**
+	 * Behind a proxy with several shards, the count may be 0 for good.
+	 */
+	private static final Duration MAX_PAUSE = Duration.ofMinutes(5);
+
+	private final HintSubscription hints;
+
+	private final Supplier<CompletionStage<Boolean>> heard;
+
+	private final LongSupplier nanoTime;
+
+	private final BackOff moves;
+
+	private final AtomicLong rechecks = new AtomicLong();
+
+	private volatile long checkedAt;
+
+	/**
+	 * Create a check.
+	 * @param heard lets a script publish, and tells whether there was a subscriber
+	 */
+	HintCheck(HintSubscription hints, Supplier<CompletionStage<Boolean>> heard, LongSupplier nanoTime) {
+		this.hints = hints;
+		this.heard = heard;
+		this.nanoTime = nanoTime;
+		this.moves = new BackOff(BackOff.LIMIT, MAX_PAUSE, nanoTime);
+		this.checkedAt = nanoTime.getAsLong() - BackOff.LIMIT.toNanos();
+	}
+
+	/**
+	 * Check now, as a new connection may lead to another server.
+	 */
+	void connected() {
+		checkAfter(Duration.ZERO);
+	}
+
+	/**
+	 * Check, as a waiter has got its lock without a hint.
+	 */
+	void missed() {
+		checkAfter(BackOff.LIMIT);
+	}
+
+	/**
+	 * Check now and then while callers wait. A proxy may switch without closing a
+	 * connection, and a waiter that Redis skips may never get a busy lock.
+	 */
+	void waiting() {
+		if (this.rechecks.incrementAndGet() % RECHECKS_PER_CHECK == 0) {
+			checkAfter(BackOff.LIMIT);
+		}
+	}
+
+	private void checkAfter(Duration interval) {
+		long now = this.nanoTime.getAsLong();
+		if (this.hints.isActive() && now - this.checkedAt >= interval.toNanos()) {
+			this.checkedAt = now;
+			// The ping follows the SUBSCRIBE of a connection that has just come back
+			this.hints.ping().thenCompose((ignored) -> this.heard.get()).thenAccept(this::checked);
+		}
+	}
+
+	private void checked(boolean isHeard) {
+		if (isHeard) {
+			this.moves.reset();
+		}
+		else if (this.hints.isActive() && this.moves.tryAttempt()) {
+			logger.debug("The Redis that keeps the locks has no subscription of this instance, subscribing again");
+			this.hints.openAgain();
+		}
+	}
+
+}
