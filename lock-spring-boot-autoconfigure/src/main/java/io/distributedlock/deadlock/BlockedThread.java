@@ -4,18 +4,13 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
-import io.distributedlock.InternalApi;
 import io.distributedlock.LockDeadlockException;
 
 /**
  * One wait of a thread of this instance that holds other locks. Keys have the form of
  * {@link io.distributedlock.store.NoteText#field}.
- *
- * @since 0.1.0
- * @hidden
  */
-@InternalApi
-public interface BlockedThread {
+interface BlockedThread {
 
 	/**
 	 * Return the lock that the thread waits for.

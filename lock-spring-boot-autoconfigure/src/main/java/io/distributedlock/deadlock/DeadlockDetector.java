@@ -15,7 +15,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
 
-import io.distributedlock.InternalApi;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.NoteStore;
 import org.apache.commons.logging.Log;
@@ -34,12 +33,8 @@ import org.jspecify.annotations.Nullable;
  * victim acts.
  * <p>
  * All steps run on the thread of the timer.
- *
- * @since 0.1.0
- * @hidden
  */
-@InternalApi
-public final class DeadlockDetector {
+final class DeadlockDetector {
 
 	private static final Log logger = LogFactory.getLog(DeadlockDetector.class);
 
@@ -91,8 +86,7 @@ public final class DeadlockDetector {
 	 * @param timer runs a task after some nanoseconds, always on the same thread
 	 * @param timeout how long to wait for the store
 	 */
-	public DeadlockDetector(String instance, @Nullable NoteStore notes, ObjLongConsumer<Runnable> timer,
-			Duration timeout) {
+	DeadlockDetector(String instance, @Nullable NoteStore notes, ObjLongConsumer<Runnable> timer, Duration timeout) {
 		this.instance = instance;
 		this.timer = timer;
 		this.exchange = (notes != null) ? new ReportExchange(instance, notes, this::onTimer, timeout) : null;
@@ -103,7 +97,7 @@ public final class DeadlockDetector {
 	 * Watch a wait until it is removed.
 	 * @param thread the thread that waits
 	 */
-	public void add(BlockedThread thread) {
+	void add(BlockedThread thread) {
 		this.threads.add(thread);
 		this.arrived = true;
 		activate();
@@ -113,7 +107,7 @@ public final class DeadlockDetector {
 	 * Forget a wait.
 	 * @param thread the thread whose wait has ended
 	 */
-	public void remove(BlockedThread thread) {
+	void remove(BlockedThread thread) {
 		this.threads.remove(thread);
 	}
 

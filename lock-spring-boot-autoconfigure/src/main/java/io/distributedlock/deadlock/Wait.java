@@ -2,7 +2,6 @@ package io.distributedlock.deadlock;
 
 import java.util.List;
 
-import io.distributedlock.InternalApi;
 import io.distributedlock.LockDeadlockException;
 import org.jspecify.annotations.Nullable;
 
@@ -19,12 +18,9 @@ import org.jspecify.annotations.Nullable;
  * @param queued whether that number comes from a waiter ahead of it
  * @param millisLeft the rest of its wait time
  * @param holds those of its locks that blocked threads want
- * @since 0.1.0
- * @hidden
  */
-@InternalApi
-public record Wait(String instance, long number, Rank rank, String thread, @Nullable String method, String key,
-		int permits, boolean queued, long millisLeft, List<Hold> holds) {
+record Wait(String instance, long number, Rank rank, String thread, @Nullable String method, String key, int permits,
+		boolean queued, long millisLeft, List<Hold> holds) {
 
 	String id() {
 		return this.instance + "#" + this.number;
@@ -51,7 +47,7 @@ public record Wait(String instance, long number, Rank rank, String thread, @Null
 	 * can only change the choice of the victim
 	 * @param waitTime its whole wait time in milliseconds
 	 */
-	public record Rank(boolean optional, long since, long waitTime) {
+	record Rank(boolean optional, long since, long waitTime) {
 
 		long end() {
 			return this.since + this.waitTime;
@@ -74,7 +70,7 @@ public record Wait(String instance, long number, Rank rank, String thread, @Null
 	 * @param exclusive whether it keeps all others out
 	 * @param millisLeft when it ends by itself; {@link Long#MAX_VALUE} for never
 	 */
-	public record Hold(String key, @Nullable String method, boolean exclusive, long millisLeft) {
+	record Hold(String key, @Nullable String method, boolean exclusive, long millisLeft) {
 	}
 
 }

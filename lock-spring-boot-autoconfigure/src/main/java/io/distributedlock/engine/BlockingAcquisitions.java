@@ -59,7 +59,7 @@ final class BlockingAcquisitions {
 			acquired = lease == null;
 			lease = acquired ? engine.waits().await(waiter) : lease;
 			if (lease == null && required) {
-				throw waiter.notAcquired(this.clock.nanoTime(), engine.callers().holderMethod(waiter),
+				throw waiter.notAcquired(this.clock.nanoTime(), engine.holderMethod(waiter),
 						ThreadLeases.keys(this.threadLeases.held()));
 			}
 		}

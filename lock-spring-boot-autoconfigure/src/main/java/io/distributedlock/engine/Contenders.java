@@ -110,7 +110,11 @@ final class Contenders {
 	 * nanoseconds.
 	 */
 	boolean areBehindBy(long delay, long now) {
-		return this.backlog.size() >= LONG_BACKLOG && this.backlog.delay(now) > delay;
+		return haveLongBacklog() && this.backlog.delay(now) > delay;
+	}
+
+	boolean haveLongBacklog() {
+		return this.backlog.size() >= LONG_BACKLOG;
 	}
 
 	/**

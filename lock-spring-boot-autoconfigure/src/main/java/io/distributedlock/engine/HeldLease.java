@@ -10,6 +10,7 @@ import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.internal.LossReactions;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.watch.Holding;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * There may be hundreds of thousands of leases, so this uses field updaters instead of
  * {@code Atomic…} objects.
  */
-final class HeldLease implements LockHold {
+final class HeldLease implements LockHold, Holding {
 
 	private static final AtomicIntegerFieldUpdater<HeldLease> STATE = AtomicIntegerFieldUpdater
 		.newUpdater(HeldLease.class, "state");
@@ -257,15 +258,23 @@ final class HeldLease implements LockHold {
 		return this.name;
 	}
 
-	@Nullable String method() {
+	@Override
+	public @Nullable String method() {
 		return this.method;
 	}
 
-	@Nullable String traceId() {
+	@Override
+	public @Nullable String traceId() {
 		return this.traceId;
 	}
 
-	String owner() {
+	@Override
+	public int permits() {
+		return this.queueKey.permits();
+	}
+
+	@Override
+	public String owner() {
 		return this.request.owner();
 	}
 
@@ -283,7 +292,8 @@ final class HeldLease implements LockHold {
 		return this.handOver;
 	}
 
-	long acquiredAt() {
+	@Override
+	public long acquiredAt() {
 		return this.acquiredAt;
 	}
 
@@ -379,7 +389,8 @@ final class HeldLease implements LockHold {
 		return maxHold == null || time.toNanos() <= restOfMaxHold(maxHold, now);
 	}
 
-	Duration remainingValidity(long now) {
+	@Override
+	public Duration remainingValidity(long now) {
 		return isHeld(now) ? Duration.ofNanos(this.validUntil - now) : Duration.ZERO;
 	}
 
@@ -440,10 +451,8 @@ final class HeldLease implements LockHold {
 		return this.leftBehind > 0 && this.leftBehind >= this.attached;
 	}
 
-	/**
-	 * Return the thread that owns the lease, or null.
-	 */
-	@Nullable Thread thread() {
+	@Override
+	public @Nullable Thread thread() {
 		return this.thread;
 	}
 

@@ -25,6 +25,8 @@ final class LocalQueue {
 
 	private static final int MIN_READER_CONTENDERS = 32;
 
+	private final Watchers watchers;
+
 	private @Nullable Waiter first;
 
 	private @Nullable Waiter last;
@@ -33,11 +35,6 @@ final class LocalQueue {
 	 * The first waiter without a contender. No later waiter has one.
 	 */
 	private @Nullable Waiter unserved;
-
-	/**
-	 * The waiter for which another caller gives way in a deadlock.
-	 */
-	private @Nullable Waiter preferred;
 
 	private int size;
 
@@ -72,15 +69,9 @@ final class LocalQueue {
 
 	private long grantedAt;
 
-	/**
-	 * The pool of the latest waiter that came with a connection, until none is left.
-	 */
-	private @Nullable ConnectionPool pool;
-
-	/**
-	 * Whether the latest holder is a thread that came without a connection.
-	 */
-	private boolean holderLacksConnection;
+	LocalQueue(Watchers watchers) {
+		this.watchers = watchers;
+	}
 
 	private boolean isFair() {
 		return this.first != null && this.first.queueKey().fair();
@@ -101,11 +92,6 @@ final class LocalQueue {
 		Waiter previous = this.last;
 		if (!isUnused()) {
 			waiter.markCompany();
-		}
-		HeldConnection held = waiter.connection();
-		if (held != null) {
-			this.pool = held.pool();
-			keepSpareForHolder();
 		}
 		waiter.link(previous, null);
 		this.last = waiter;
@@ -145,9 +131,6 @@ final class LocalQueue {
 		}
 		waiter.link(null, null);
 		this.size--;
-		if (this.preferred == waiter) {
-			this.preferred = null;
-		}
 		if (this.unserved == waiter) {
 			this.unserved = next;
 		}
@@ -297,7 +280,7 @@ final class LocalQueue {
 		separate(waiter, winner);
 		this.withheld = Math.max(this.withheld - 1, 0);
 		this.grantedAt = winner.lease().acquiredAt();
-		Waiter next = claimOutOfTurn(this.grantedAt);
+		Waiter next = claimOutOfTurn();
 		if (next != null) {
 			this.unserved = this.first;
 		}
@@ -318,7 +301,7 @@ final class LocalQueue {
 				|| !from.isFitToPass(now)) {
 			return null;
 		}
-		Waiter early = claimOutOfTurn(now);
+		Waiter early = claimOutOfTurn();
 		Waiter next = (early != null) ? early : claimNext((any) -> true);
 		return (next != null) ? give(next, from.passOn(now)) : null;
 	}
@@ -334,55 +317,22 @@ final class LocalQueue {
 			this.sharedLeases.put(given.owner(), given);
 		}
 		given.giveTo(waiter);
-		this.holderLacksConnection = waiter.thread() != null && waiter.connection() == null;
-		keepSpareForHolder();
 		return waiter;
 	}
 
-	private void keepSpareForHolder() {
-		if (this.pool != null && this.holderLacksConnection) {
-			this.pool.keepSpare(true);
-		}
-	}
-
-	void prefer(Waiter survivor) {
-		if (!survivor.isClaimed() && !survivor.queueKey().isOrdered()) {
-			this.preferred = survivor;
-		}
-	}
-
-	private @Nullable Waiter claimOutOfTurn(long now) {
-		Waiter survivor = this.preferred;
-		if (survivor == null || !survivor.claim()) {
-			return claimConnected(now);
-		}
-		remove(survivor);
-		return survivor;
-	}
-
 	/**
-	 * Take out and claim the first waiter with a connection, if those ahead of it could
-	 * not get one and have time left. See {@link PoolStalls}.
+	 * Take out and claim the waiter that a watcher puts first.
 	 * @return the waiter, or null if the order of arrival applies
 	 */
-	private @Nullable Waiter claimConnected(long now) {
-		ConnectionPool used = this.pool;
-		Waiter next = this.first;
-		if (used == null || next == null || next.queueKey().isOrdered()) {
+	private @Nullable Waiter claimOutOfTurn() {
+		Waiter head = this.first;
+		Waiter chosen = (head != null && this.size > 1 && !head.queueKey().isOrdered()) ? this.watchers.goesFirst(head)
+				: null;
+		if (chosen == null || !chosen.claim()) {
 			return null;
 		}
-		while (next != null && next.connection() == null && next.thread() != null && !next.isNearlyOverdue(now)) {
-			next = next.next();
-		}
-		if (next == null) {
-			this.pool = null;
-		}
-		if (next == null || next.previous() == null || !used.isExhausted() || !next.claim()) {
-			return null;
-		}
-		used.keepSpare(true);
-		remove(next);
-		return next;
+		remove(chosen);
+		return chosen;
 	}
 
 	/**

@@ -10,6 +10,7 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
+import io.distributedlock.LockException;
 import io.distributedlock.store.LeaseRequest;
 import org.jspecify.annotations.Nullable;
 
@@ -40,11 +41,14 @@ final class LocalQueues {
 
 	private final int localHandovers;
 
+	private final Function<QueueKey, LocalQueue> newQueue;
+
 	private final AtomicInteger waiting = new AtomicInteger();
 
 	private volatile boolean closed;
 
-	LocalQueues(Contenders contenders, LockClock clock, int localHandovers) {
+	LocalQueues(Contenders contenders, LockClock clock, int localHandovers, Watchers watchers) {
+		this.newQueue = (key) -> new LocalQueue(watchers);
 		this.contenders = contenders;
 		this.clock = clock;
 		this.localHandovers = localHandovers;
@@ -63,6 +67,20 @@ final class LocalQueues {
 	int length(QueueKey queueKey) {
 		Integer length = visit(queueKey, LocalQueue::size);
 		return (length != null) ? length : 0;
+	}
+
+	/**
+	 * Add a waiter and ask the store for it, unless its queue has a waiter or a holder.
+	 * @return whether it was added
+	 */
+	boolean addIfAlone(Waiter waiter) {
+		return change(waiter.queueKey(), waiter, (queue, added) -> {
+			boolean alone = queue.isUnused();
+			if (alone) {
+				queue.add(added);
+			}
+			return alone;
+		});
 	}
 
 	/**
@@ -137,6 +155,22 @@ final class LocalQueues {
 	}
 
 	/**
+	 * End a waiter with an error, even if its wait time is not over.
+	 * @return false if it has ended already
+	 */
+	boolean cancel(Waiter waiter, LockException reason) {
+		if (!waiter.claim()) {
+			return false;
+		}
+		takeOut(waiter.queueKey(), (queue) -> {
+			queue.remove(waiter);
+			return waiter;
+		});
+		waiter.fail(reason);
+		return true;
+	}
+
+	/**
 	 * Take waiters out of a queue. The removal must be short and must not block.
 	 */
 	<T> T takeOut(QueueKey queueKey, Function<LocalQueue, T> removal) {
@@ -156,7 +190,7 @@ final class LocalQueues {
 		List<Contender> movedUp;
 		Map<QueueKey, LocalQueue> part = part(queueKey);
 		synchronized (part) {
-			LocalQueue queue = part.computeIfAbsent(queueKey, (key) -> new LocalQueue());
+			LocalQueue queue = part.computeIfAbsent(queueKey, this.newQueue);
 			int before = queue.size();
 			result = change.apply(queue, argument);
 			count(queue, before);
@@ -237,16 +271,6 @@ final class LocalQueues {
 	 */
 	@Nullable Contender markOverdue(Waiter waiter) {
 		return visit(waiter.queueKey(), (queue) -> queue.markOverdue(waiter));
-	}
-
-	/**
-	 * Serve the survivor of a deadlock next, unless its queue is ordered.
-	 */
-	void prefer(Waiter survivor) {
-		visit(survivor.queueKey(), (queue) -> {
-			queue.prefer(survivor);
-			return survivor;
-		});
 	}
 
 	/**

@@ -13,11 +13,17 @@ import java.util.concurrent.TimeoutException;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.callers.CallerLookup;
+import io.distributedlock.callers.CallerNotes;
+import io.distributedlock.deadlock.NestedWaits;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Warnings;
+import io.distributedlock.pool.PoolStalls;
+import io.distributedlock.pool.ThreadConnections;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.StoreListener;
+import io.distributedlock.watch.LockView;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -25,15 +31,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * One run of the engine, from start to stop. Owns the timer, all leases and all waiters.
  * <p>
- * Connects the parts that do the work, and routes the messages of the store to them. Each
- * part uses only those after it:
- * <ol>
- * <li>{@link Waits}: how callers wait, and how a wait ends.
- * <li>{@link Leases}: what holders do, up to the release.
- * <li>{@link LeaseWatch}: how leases are renewed and lost.
- * <li>{@link LocalQueues}: the waiters and the holder of each lock in this JVM.
- * <li>{@link Contenders}: how the store is asked for a lock.
- * </ol>
+ * Connects the parts that the {@link io.distributedlock.engine package comment}
+ * describes, creates their watchers, and routes the messages of the store.
  */
 final class LockEngine implements StoreListener {
 
@@ -67,7 +66,7 @@ final class LockEngine implements StoreListener {
 
 	private final Waits waits;
 
-	private final CallerNotes notes;
+	private final Watchers watchers = new Watchers();
 
 	private final CallerLookup callers;
 
@@ -98,20 +97,27 @@ final class LockEngine implements StoreListener {
 				settings.responseTimeout());
 		this.contenders = new Contenders(store, this.backgroundReleases, this.timer, clock, this.ownerTokens,
 				this.health, this::waits);
-		this.queues = new LocalQueues(this.contenders, clock, settings.localHandovers());
+		this.queues = new LocalQueues(this.contenders, clock, settings.localHandovers(), this.watchers);
 		this.watch = new LeaseWatch(store, this.backgroundReleases, this.queues, this.contenders, this.timer, clock,
 				all, this.health, this.warnings, settings.warnHeldLongerThan());
 		this.leases = new Leases(store, settings, this.timer, clock, this.queues, this.watch, this.backgroundReleases,
 				threadLeases, transactionHooks, pendingWrites, this.deadlines, completions, all, this.health,
 				this.warnings);
-		String instance = this.ownerTokens.instance();
-		this.notes = new CallerNotes(instance, store.notes(), this.queues, this.timer, clock);
-		this.callers = new CallerLookup(instance, store, this.notes, this.queues, clock, settings.responseTimeout());
-		NestedWaits nested = new NestedWaits(instance, settings, store, threadLeases, this.queues, this.watch,
-				this.timer, clock, this.warnings);
-		PoolStalls pools = new PoolStalls(transactionHooks, this.queues, threadLeases, clock, this.warnings);
-		this.waits = new Waits(settings, clock, this.queues, this.contenders, this.leases, this.watch, nested, pools,
-				this.notes, this.deadlines, all, this.health, this.warnings, completions);
+		LockView view = new EngineView(this.ownerTokens.instance(), store, clock, this.queues, this.watch,
+				threadLeases);
+		CallerNotes notes = new CallerNotes(view, store.notes(), this.timer);
+		this.callers = new CallerLookup(view, store, notes, settings.responseTimeout());
+		this.watchers.add(notes);
+		// Before the pool's watcher, so that the survivor of a deadlock goes first
+		if (settings.deadlockDetection()) {
+			this.watchers
+				.add(new NestedWaits(view, store.notes(), this.timer, settings.responseTimeout(), this.warnings));
+		}
+		if (transactionHooks instanceof ThreadConnections connections) {
+			this.watchers.add(new PoolStalls(view, connections, this.warnings));
+		}
+		this.waits = new Waits(settings, clock, this.queues, this.contenders, this.leases, this.watch, this.watchers,
+				this.timer, this.deadlines, all, this.health, this.warnings, completions);
 		this.reentrancy = new Reentrancy(threadLeases, this.leases, clock);
 		this.lastHolders = new LastHolders(this.queues, this.watch, this.waits);
 		this.freeLocks = new FreeLocks(this.waits, this.deadlines, clock, completions, settings.responseTimeout());
@@ -238,6 +244,16 @@ final class LockEngine implements StoreListener {
 		return this.callers;
 	}
 
+	/**
+	 * Return the method of the holder that has kept a waiter out, or null if it is
+	 * unknown. A refusal must be quick, so it does not ask the store.
+	 */
+	@Nullable String holderMethod(Waiter waiter) {
+		SeenHolder holder = waiter.seenHolder();
+		return (holder != null) ? this.callers.holderMethod(waiter, holder.owner(),
+				holder.heldForAt(this.clock.nanoTime()), waiter.refusal() == null) : null;
+	}
+
 	Waits waits() {
 		return this.waits;
 	}
@@ -249,7 +265,7 @@ final class LockEngine implements StoreListener {
 	 */
 	void stop() {
 		this.waits.close();
-		this.notes.removeAll();
+		this.watchers.stop();
 		this.lastHolders.abandon();
 		long timeout = this.settings.releaseTimeout().toNanos();
 		long deadline = System.nanoTime() + timeout;

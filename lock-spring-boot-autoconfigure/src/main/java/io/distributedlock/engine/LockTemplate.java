@@ -209,8 +209,8 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	private LockLease required(@Nullable LockLease lease, Waiter waiter) {
 		if (lease == null) {
 			LockEngine current = this.lifecycle.current();
-			throw waiter.notAcquired(this.clock.nanoTime(),
-					(current != null) ? current.callers().holderMethod(waiter) : null, List.of());
+			throw waiter.notAcquired(this.clock.nanoTime(), (current != null) ? current.holderMethod(waiter) : null,
+					List.of());
 		}
 		return lease;
 	}
@@ -254,7 +254,9 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	@Override
 	public LockInfo inspect(LockSpec spec) {
-		return this.lifecycle.engine(spec).callers().inspect(spec.key());
+		LockEngine engine = this.lifecycle.engine(spec);
+		NonBlockingThreads.refuse(spec.key(), "Inspect the lock on another thread.");
+		return engine.callers().inspect(spec.key());
 	}
 
 	/**

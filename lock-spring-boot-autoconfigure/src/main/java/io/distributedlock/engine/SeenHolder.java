@@ -20,8 +20,11 @@ record SeenHolder(String owner, @Nullable Duration heldFor, long seenAt) {
 	 * library, as it may be a secret of another program.
 	 */
 	@Nullable LockHolder describe(long now) {
-		Duration age = (this.heldFor != null) ? this.heldFor.plusNanos(now - this.seenAt) : null;
-		return OwnerTokens.describe(this.owner, age);
+		return OwnerTokens.describe(this.owner, heldForAt(now));
+	}
+
+	@Nullable Duration heldForAt(long now) {
+		return (this.heldFor != null) ? this.heldFor.plusNanos(now - this.seenAt) : null;
 	}
 
 }

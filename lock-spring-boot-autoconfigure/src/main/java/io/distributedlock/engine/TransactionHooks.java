@@ -65,27 +65,6 @@ public interface TransactionHooks {
 	}
 
 	/**
-	 * Return the database connection of the current thread.
-	 * @return the connection, or null if it has none of a known pool
-	 * @hidden
-	 */
-	@InternalApi
-	default @Nullable HeldConnection heldConnection() {
-		return null;
-	}
-
-	/**
-	 * Return the pool from which the current thread will take a connection as soon as it
-	 * has its locks.
-	 * @return the pool, or null if that is not certain
-	 * @hidden
-	 */
-	@InternalApi
-	default @Nullable ConnectionPool neededPool() {
-		return null;
-	}
-
-	/**
 	 * Postpone a release of the current thread if other callers must not get the lock
 	 * yet.
 	 * @param release releases the lock. Must be run once, on any thread

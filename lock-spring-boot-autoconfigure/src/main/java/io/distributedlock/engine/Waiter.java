@@ -12,9 +12,12 @@ import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import io.distributedlock.LockHolder;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.watch.Waiting;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.MDC;
 
 import org.springframework.util.Assert;
+import org.springframework.util.ClassUtils;
 
 /**
  * A caller that wants a lock, from its call until it gets a lease or gives up. It waits
@@ -23,7 +26,7 @@ import org.springframework.util.Assert;
  * The waiter is also the future of its outcome: the lease, or null if the lock is busy.
  * Only the thread that has {@link #claim claimed} it completes it.
  */
-final class Waiter extends CompletableFuture<@Nullable HeldLease> implements LockAttempt {
+final class Waiter extends CompletableFuture<@Nullable HeldLease> implements LockAttempt, Waiting {
 
 	private static final AtomicIntegerFieldUpdater<Waiter> CLAIMED = AtomicIntegerFieldUpdater.newUpdater(Waiter.class,
 			"claimed");
@@ -31,13 +34,15 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	private static final AtomicIntegerFieldUpdater<Waiter> CONTENDED = AtomicIntegerFieldUpdater
 		.newUpdater(Waiter.class, "contended");
 
+	private static final boolean SLF4J_PRESENT = ClassUtils.isPresent("org.slf4j.MDC", Waiter.class.getClassLoader());
+
 	private final QueueKey queueKey;
 
 	private final LockSpec spec;
 
 	private final @Nullable Thread thread;
 
-	private final @Nullable String traceId = CurrentCall.traceId();
+	private final @Nullable String traceId = currentTraceId();
 
 	private final long startedAt;
 
@@ -63,8 +68,6 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	private boolean tentative;
 
 	private boolean company;
-
-	private volatile @Nullable HeldConnection connection;
 
 	private volatile @Nullable SeenHolder holder;
 
@@ -92,21 +95,22 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	}
 
 	/**
+	 * Return the trace id that Micrometer Tracing or the OpenTelemetry agent has put into
+	 * the log context, or null.
+	 */
+	private static @Nullable String currentTraceId() {
+		if (!SLF4J_PRESENT) {
+			return null;
+		}
+		String id = MDC.get("traceId");
+		return (id != null) ? id : MDC.get("trace_id");
+	}
+
+	/**
 	 * Return a waiter for the rest of the wait time.
 	 */
 	Waiter again() {
 		return new Waiter(this.queueKey, this.spec, this.thread, this.startedAt, this.deadline - this.startedAt);
-	}
-
-	/**
-	 * Return the database connection that the thread keeps while it waits, or null.
-	 */
-	@Nullable HeldConnection connection() {
-		return this.connection;
-	}
-
-	void setConnection(@Nullable HeldConnection connection) {
-		this.connection = connection;
 	}
 
 	/**
@@ -134,29 +138,33 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 		return this.spec.name();
 	}
 
-	LockSpec spec() {
+	@Override
+	public boolean isFair() {
+		return this.queueKey.fair();
+	}
+
+	@Override
+	public LockSpec spec() {
 		return this.spec;
 	}
 
-	/**
-	 * Return the thread that waits and will own the lease, or null.
-	 */
-	@Nullable Thread thread() {
+	@Override
+	public @Nullable Thread thread() {
 		return this.thread;
 	}
 
-	@Nullable String traceId() {
+	@Override
+	public @Nullable String traceId() {
 		return this.traceId;
 	}
 
-	/**
-	 * Return the rest of the wait time in nanoseconds.
-	 */
-	long remaining(long now) {
+	@Override
+	public long remaining(long now) {
 		return this.deadline - now;
 	}
 
-	long startedAt() {
+	@Override
+	public long startedAt() {
 		return this.startedAt;
 	}
 
@@ -167,10 +175,8 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 		return now - this.deadline >= 0;
 	}
 
-	/**
-	 * Return whether the last quarter of the wait time has begun.
-	 */
-	boolean isNearlyOverdue(long now) {
+	@Override
+	public boolean isNearlyOverdue(long now) {
 		return this.deadline - now <= (this.deadline - this.startedAt) / 4;
 	}
 
@@ -295,7 +301,8 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 		return this.previous;
 	}
 
-	@Nullable Waiter next() {
+	@Override
+	public @Nullable Waiter next() {
 		return this.next;
 	}
 
@@ -309,6 +316,11 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 
 	boolean isClaimed() {
 		return this.claimed != 0;
+	}
+
+	@Override
+	public boolean hasEnded() {
+		return isClaimed();
 	}
 
 	/**
@@ -363,11 +375,8 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 		}
 	}
 
-	/**
-	 * Run an action when this has ended. It runs on the thread that ends this, so it must
-	 * not block.
-	 */
-	void whenEnded(Runnable action) {
+	@Override
+	public void whenEnded(Runnable action) {
 		CompletionStage<@Nullable HeldLease> end = this;
 		end.whenComplete((lease, failure) -> action.run());
 	}

@@ -5,20 +5,23 @@ import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 
 import io.distributedlock.LockAlreadyHeldException;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockException;
 import io.distributedlock.LockInterruptedException;
+import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.Sweep;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.store.LeaseRequest;
+import io.distributedlock.watch.WaitWatcher;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -32,10 +35,9 @@ import org.jspecify.annotations.Nullable;
  * <li>the wait time is over, which is the {@code waitTime} of the lock or else
  * {@code distributed-lock.wait-time}, 5 seconds by default. {@link OverdueWaits} decide
  * how it ends;
- * <li>the caller gives way in a deadlock (see {@link NestedWaits} and
- * {@link PoolStalls});
- * <li>the store has {@link #refused} the request, the caller {@link #cancel cancels}, or
- * the engine {@link #close stops}.
+ * <li>one of the {@link Watchers} makes the caller give way;
+ * <li>the store has {@link #refused} the request, the caller cancels, or the engine
+ * {@link #close stops}.
  * </ul>
  * Several of these may happen at once. The first thread to {@link Waiter#claim claim} the
  * waiter decides.
@@ -43,6 +45,13 @@ import org.jspecify.annotations.Nullable;
 final class Waits implements Contenders.Listener {
 
 	private static final Log logger = LogFactory.getLog(Waits.class);
+
+	/**
+	 * How long the store may take to grant a lock before the watchers meet its caller.
+	 */
+	private static final long MOMENT = Duration.ofMillis(20).toNanos();
+
+	private static final long SWEEP_DELAY = WaitWatcher.SWEEP_DELAY.toNanos();
 
 	private static final int SAFE_WAITERS = HeapLimits.OF_JVM.safeWaiters();
 
@@ -52,6 +61,8 @@ final class Waits implements Contenders.Listener {
 
 	private final LocalQueues queues;
 
+	private final Contenders contenders;
+
 	private final OverdueWaits overdue;
 
 	private final Refusals surplus;
@@ -60,11 +71,9 @@ final class Waits implements Contenders.Listener {
 
 	private final LeaseWatch watch;
 
-	private final NestedWaits nested;
+	private final Watchers watchers;
 
-	private final PoolStalls pools;
-
-	private final CallerNotes notes;
+	private final Sweep sweep;
 
 	private final AsyncDeadlines deadlines;
 
@@ -80,23 +89,21 @@ final class Waits implements Contenders.Listener {
 	 */
 	private final Executor refusals = CompletionThreads.create();
 
-	private final BiPredicate<Waiter, LockException> canceller = this::cancel;
-
 	private final AtomicInteger ownQueues = new AtomicInteger();
 
 	Waits(LockSettings settings, LockClock clock, LocalQueues queues, Contenders contenders, Leases leases,
-			LeaseWatch watch, NestedWaits nested, PoolStalls pools, CallerNotes notes, AsyncDeadlines deadlines,
-			LockListeners listeners, StoreHealth health, Warnings warnings, Executor completions) {
+			LeaseWatch watch, Watchers watchers, LockTimer timer, AsyncDeadlines deadlines, LockListeners listeners,
+			StoreHealth health, Warnings warnings, Executor completions) {
 		this.settings = settings;
 		this.clock = clock;
 		this.queues = queues;
+		this.contenders = contenders;
 		this.overdue = new OverdueWaits(settings, clock, queues, contenders, health);
 		this.surplus = new Refusals(settings, clock, queues, health);
 		this.leases = leases;
 		this.watch = watch;
-		this.nested = nested;
-		this.pools = pools;
-		this.notes = notes;
+		this.watchers = watchers;
+		this.sweep = new Sweep(timer, clock::nanoTime, watchers::sweep);
 		this.deadlines = deadlines;
 		this.listeners = listeners;
 		this.warnings = warnings;
@@ -135,7 +142,7 @@ final class Waits implements Contenders.Listener {
 	@Nullable LeaseHandle await(Waiter waiter) {
 		Waiter turn = waiter;
 		LeaseHandle lease = awaitOnce(turn);
-		while (lease != null && this.pools.mustStepBack(turn)) {
+		while (lease != null && wasContended(turn) && this.watchers.mustStepBack(turn)) {
 			lease.discardAsync();
 			turn = waiter.again();
 			lease = awaitOnce(turn);
@@ -143,6 +150,10 @@ final class Waits implements Contenders.Listener {
 			waiter.refusedBecause(turn.refusal());
 		}
 		return lease;
+	}
+
+	private static boolean wasContended(Waiter granted) {
+		return granted.hasCompany() || granted.lease().handOver() != HandOver.NONE;
 	}
 
 	private @Nullable LeaseHandle awaitOnce(Waiter waiter) {
@@ -162,13 +173,23 @@ final class Waits implements Contenders.Listener {
 		if (Thread.currentThread().isInterrupted()) {
 			throw new LockInterruptedException(waiter.key());
 		}
-		this.pools.prepare(waiter);
-		queueUp(waiter);
+		boolean watched = queueUp(waiter);
 		try {
-			this.nested.watch(waiter, this.canceller);
-			this.pools.watch(waiter, this.canceller);
-			while (!waiter.isClaimed() && !waiter.awaitEnd(waiter.phaseEnd() - this.clock.nanoTime())) {
-				this.overdue.beginNextPhase(waiter);
+			long untilLook = (watched && !waiter.isClaimed()) ? this.watchers.look(waiter) : MOMENT;
+			while (!waiter.isClaimed()) {
+				long untilPhaseEnd = waiter.phaseEnd() - this.clock.nanoTime();
+				if (waiter.awaitEnd(Math.min(untilLook, untilPhaseEnd))) {
+					return;
+				}
+				if (untilPhaseEnd <= untilLook) {
+					this.overdue.beginNextPhase(waiter);
+					continue;
+				}
+				if (!watched) {
+					this.watchers.arrives(waiter);
+					watched = true;
+				}
+				untilLook = this.watchers.look(waiter);
 			}
 		}
 		catch (InterruptedException ex) {
@@ -191,8 +212,8 @@ final class Waits implements Contenders.Listener {
 			complete(future, waiter);
 			return;
 		}
-		future.whenAbandoned(() -> cancel(waiter, future.hasLease() ? new LockAlreadyHeldException(waiter.key())
-				: new LockInterruptedException(waiter.key())));
+		future.whenAbandoned(() -> this.queues.cancel(waiter, future.hasLease()
+				? new LockAlreadyHeldException(waiter.key()) : new LockInterruptedException(waiter.key())));
 		waiter.whenEnded(() -> {
 			cancelPhaseEnd(future);
 			boolean granted = StoreCalls.isAnswered(waiter) && waiter.join() != null;
@@ -261,31 +282,41 @@ final class Waits implements Contenders.Listener {
 	 * End a wait, and release the lease that it may have been granted.
 	 */
 	void withdraw(Waiter waiter) {
-		if (waiter.isClaimed() || !cancel(waiter, new LockInterruptedException(waiter.key()))) {
+		if (waiter.isClaimed() || !this.queues.cancel(waiter, new LockInterruptedException(waiter.key()))) {
 			discard(waiter);
 		}
 	}
 
-	private void queueUp(Waiter waiter) {
+	/**
+	 * Let a waiter join its queue, unless it is refused at once.
+	 * @return whether the watchers have met it
+	 */
+	private boolean queueUp(Waiter waiter) {
 		if (waiter.isClaimed()) {
 			// The wait time is zero, and a thread of this JVM holds the lock
 			this.listeners.contended(waiter);
-			return;
+			return false;
 		}
-		if (this.overdue.refuseIfOverloaded(waiter)) {
-			return;
+		if ((this.contenders.haveLongBacklog() && this.overdue.refuseIfOverloaded(waiter))
+				|| (this.queues.waiting() >= SAFE_WAITERS && turnAwayIfFull(waiter))) {
+			return false;
 		}
-		if (this.queues.waiting() >= SAFE_WAITERS && turnAwayIfFull(waiter)) {
-			return;
+		boolean alone = this.queues.addIfAlone(waiter);
+		boolean watched = !alone && waiter.thread() != null;
+		if (watched) {
+			this.watchers.arrives(waiter);
 		}
-		if (!this.queues.add(waiter)) {
-			this.listeners.contended(waiter);
+		if (!alone) {
+			if (!this.queues.add(waiter)) {
+				this.listeners.contended(waiter);
+			}
+			this.surplus.enforceLimit(waiter);
 		}
-		this.surplus.enforceLimit(waiter);
-		this.notes.watch(waiter);
+		this.sweep.by(waiter.startedAt() + SWEEP_DELAY);
 		if (this.queues.isClosed()) {
-			cancel(waiter, new LockClosedException(waiter.key()));
+			this.queues.cancel(waiter, new LockClosedException(waiter.key()));
 		}
+		return watched;
 	}
 
 	/**
@@ -389,22 +420,6 @@ final class Waits implements Contenders.Listener {
 	// The wait is cut short
 
 	/**
-	 * End a waiter with an error, even if its wait time is not over.
-	 * @return false if it has ended already
-	 */
-	private boolean cancel(Waiter waiter, LockException reason) {
-		if (!waiter.claim()) {
-			return false;
-		}
-		this.queues.takeOut(waiter.queueKey(), (queue) -> {
-			queue.remove(waiter);
-			return waiter;
-		});
-		waiter.fail(reason);
-		return true;
-	}
-
-	/**
 	 * Release the lease that an interrupted waiter may have been granted meanwhile.
 	 */
 	private void discard(Waiter waiter) {
@@ -435,7 +450,7 @@ final class Waits implements Contenders.Listener {
 		this.queues.waiters()
 			.stream()
 			.filter(which)
-			.forEach((waiter) -> cancel(waiter, new LockClosedException(waiter.key())));
+			.forEach((waiter) -> this.queues.cancel(waiter, new LockClosedException(waiter.key())));
 	}
 
 	// The caller learns the outcome
@@ -487,7 +502,12 @@ final class Waits implements Contenders.Listener {
 			return waiter.join();
 		}
 		catch (CompletionException ex) {
-			throw (LockException) Futures.unwrapAll(ex);
+			LockException failure = (LockException) Futures.unwrapAll(ex);
+			if (failure instanceof LockNotAcquiredException) {
+				// The thread that made the caller give way has created it
+				failure.fillInStackTrace();
+			}
+			throw failure;
 		}
 	}
 

@@ -11,8 +11,8 @@ import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
 import io.distributedlock.LockLease;
-import io.distributedlock.engine.ConnectionPool;
-import io.distributedlock.engine.HeldConnection;
+import io.distributedlock.pool.ConnectionPool;
+import io.distributedlock.pool.HeldConnection;
 import jakarta.persistence.EntityManager;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 
 import com.zaxxer.hikari.HikariDataSource;
 import com.zaxxer.hikari.HikariPoolMXBean;
-import io.distributedlock.engine.ConnectionPool;
+import io.distributedlock.pool.ConnectionPool;
 
 import org.springframework.transaction.TransactionExecution;
 

@@ -9,10 +9,11 @@ import io.distributedlock.LockException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
-import io.distributedlock.engine.ConnectionPool;
-import io.distributedlock.engine.HeldConnection;
 import io.distributedlock.engine.TransactionHooks;
 import io.distributedlock.internal.Warnings;
+import io.distributedlock.pool.ConnectionPool;
+import io.distributedlock.pool.HeldConnection;
+import io.distributedlock.pool.ThreadConnections;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -42,7 +43,7 @@ import org.springframework.util.ClassUtils;
  * @hidden
  */
 @InternalApi
-public final class ThreadTransactions implements TransactionHooks {
+public final class ThreadTransactions implements TransactionHooks, ThreadConnections {
 
 	private static final Log logger = LogFactory.getLog(ThreadTransactions.class);
 

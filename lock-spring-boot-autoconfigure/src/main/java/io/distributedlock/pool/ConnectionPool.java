@@ -1,4 +1,4 @@
-package io.distributedlock.engine;
+package io.distributedlock.pool;
 
 import java.util.function.Predicate;
 

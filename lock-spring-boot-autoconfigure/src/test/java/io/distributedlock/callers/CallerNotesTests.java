@@ -1,4 +1,4 @@
-package io.distributedlock.engine;
+package io.distributedlock.callers;
 
 import java.util.List;
 import java.util.stream.IntStream;
@@ -6,6 +6,8 @@ import java.util.stream.IntStream;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockSpec;
+import io.distributedlock.engine.LockSettings;
+import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AutoClose;

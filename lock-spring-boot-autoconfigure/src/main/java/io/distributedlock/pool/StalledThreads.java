@@ -1,4 +1,4 @@
-package io.distributedlock.engine;
+package io.distributedlock.pool;
 
 import java.util.HashSet;
 import java.util.List;
@@ -6,6 +6,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+
+import io.distributedlock.watch.Holding;
+import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.Waiting;
 
 /**
  * A snapshot of the threads that cannot continue until a pool has a connection: holders
@@ -16,27 +20,27 @@ final class StalledThreads {
 
 	private final Set<Thread> stalled = new HashSet<>();
 
-	private final Map<String, List<HeldLease>> leases;
+	private final Map<String, List<Holding>> leases;
 
-	private final LocalQueues queues;
+	private final LockView view;
 
-	StalledThreads(ConnectionPool pool, LocalQueues queues) {
-		List<HeldLease> all = queues.leases();
+	StalledThreads(ConnectionPool pool, LockView view) {
+		List<Holding> all = view.holders();
 		all.stream()
 			.flatMap((lease) -> Stream.ofNullable(lease.thread()))
 			.distinct()
 			.filter(pool::isAwaitedBy)
 			.forEach(this.stalled::add);
-		this.leases = this.stalled.isEmpty() ? Map.of() : all.stream().collect(Collectors.groupingBy(HeldLease::key));
-		this.queues = queues;
+		this.leases = this.stalled.isEmpty() ? Map.of() : all.stream().collect(Collectors.groupingBy(Holding::key));
+		this.view = view;
 	}
 
 	boolean includeHolder() {
 		return !this.stalled.isEmpty();
 	}
 
-	boolean includeAll(Set<Waiter> wanted) {
-		List<Waiter> waiters = includeHolder() ? this.queues.waiters() : List.of();
+	boolean includeAll(List<Waiting> wanted) {
+		List<Waiting> waiters = includeHolder() ? this.view.waiters() : List.of();
 		boolean grown = true;
 		while (grown) {
 			grown = this.stalled.addAll(waiters.stream()
@@ -47,13 +51,14 @@ final class StalledThreads {
 		return wanted.stream().allMatch(this::isKeptOut);
 	}
 
-	private boolean isKeptOut(Waiter waiter) {
-		List<HeldLease> holders = this.leases.getOrDefault(waiter.key(), List.of())
+	private boolean isKeptOut(Waiting waiter) {
+		List<Holding> holders = this.leases.getOrDefault(waiter.key(), List.of())
 			.stream()
-			.filter((lease) -> !lease.hasEnded() && this.stalled.contains(lease.thread()))
+			.filter((lease) -> !lease.remainingValidity(this.view.nanoTime()).isZero()
+					&& this.stalled.contains(lease.thread()))
 			.toList();
-		return !waiter.isClaimed() && (holders.size() >= waiter.queueKey().permits()
-				|| holders.stream().anyMatch((lease) -> lease.queueKey().permits() == 1));
+		return !waiter.hasEnded() && (holders.size() >= waiter.spec().permits()
+				|| holders.stream().anyMatch((lease) -> lease.permits() == 1));
 	}
 
 }

@@ -1,4 +1,4 @@
-package io.distributedlock.engine;
+package io.distributedlock.pool;
 
 import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;

@@ -1,4 +1,4 @@
-package io.distributedlock.engine;
+package io.distributedlock.callers;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -17,23 +17,32 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
+import io.distributedlock.watch.Holding;
+import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.WaitWatcher;
+import io.distributedlock.watch.Waiting;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells other instances who holds and awaits locks here. A sweep writes a note for each
- * lock with a caller older than half a second, and removes it afterwards. Shorter calls
- * cost no command.
+ * Tells other instances which callers hold and await locks here. A sweep writes a note
+ * for each lock with a caller older than half a second, and removes it afterwards.
+ * Shorter calls cost no command.
+ *
+ * @since 0.1.0
+ * @hidden
  */
-final class CallerNotes {
+@InternalApi
+public final class CallerNotes implements WaitWatcher {
 
-	static final long MIN_AGE = Duration.ofMillis(500).toNanos();
+	static final long MIN_AGE = SWEEP_DELAY.toNanos();
 
 	/**
 	 * A mass of locks with one name must not crowd out the others.
@@ -55,13 +64,9 @@ final class CallerNotes {
 
 	private static final Log logger = LogFactory.getLog(CallerNotes.class);
 
-	private final String instance;
-
 	private final @Nullable NoteStore notes;
 
-	private final LocalQueues queues;
-
-	private final LockClock clock;
+	private final LockView view;
 
 	private final Sweep sweep;
 
@@ -71,79 +76,80 @@ final class CallerNotes {
 
 	private volatile boolean writing;
 
+	private volatile boolean stopped;
+
 	private volatile long interval = INTERVAL;
 
-	private volatile Map<Thread, Waiter> blocked = Map.of();
+	private volatile Map<Thread, Waiting> blocked = Map.of();
 
-	CallerNotes(String instance, @Nullable NoteStore notes, LocalQueues queues, LockTimer timer, LockClock clock) {
-		this.instance = instance;
+	/**
+	 * Create a watcher.
+	 * @param view the waiters and holders
+	 * @param notes keeps the notes, or null if the store has none
+	 * @param timer runs the sweeps
+	 */
+	public CallerNotes(LockView view, @Nullable NoteStore notes, LockTimer timer) {
+		this.view = view;
 		this.notes = notes;
-		this.queues = queues;
-		this.clock = clock;
-		this.sweep = new Sweep(timer, clock::nanoTime, this::visitAll);
+		this.sweep = new Sweep(timer, view::nanoTime, this::visitAll);
 	}
 
 	/**
-	 * Plan a sweep for a caller that has queued up.
+	 * Visit the callers, and go on doing so for as long as there are any.
 	 */
-	void watch(Waiter waiter) {
-		this.sweep.by(waiter.startedAt() + Math.max(MIN_AGE, this.interval));
+	@Override
+	public void sweep() {
+		this.sweep.by(this.view.nanoTime() + Math.max(0, this.interval - MIN_AGE));
 	}
 
 	/**
 	 * Describe the current callers of a lock in this instance, however young.
 	 */
 	List<NotedCaller> callers(String key) {
-		List<HeldLease> leases = new ArrayList<>();
-		List<Waiter> waiters = new ArrayList<>();
-		this.queues.forEachQueue(key, (queue) -> {
-			queue.addLeasesTo(leases);
-			waiters.addAll(queue.waiters());
-		});
 		return Stream
-			.concat(leases.stream().limit(LockStore.MAX_WAITERS).map(this::describe),
-					waiters.stream().limit(LockStore.MAX_WAITERS).map(this::describe))
+			.concat(this.view.holders(key).stream().limit(LockStore.MAX_WAITERS).map(this::describe),
+					this.view.waiters(key).stream().limit(LockStore.MAX_WAITERS).map(this::describe))
 			.toList();
 	}
 
-	private NotedCaller describe(HeldLease lease) {
+	private NotedCaller describe(Holding lease) {
 		Thread thread = lease.thread();
-		Waiter waiter = (thread != null) ? this.blocked.get(thread) : null;
+		Waiting waiter = (thread != null) ? this.blocked.get(thread) : null;
 		return new NotedCaller(true, lease.owner(), lease.method(), (thread != null) ? thread.getName() : null,
-				this.clock.timeOfDayAt(lease.acquiredAt()), lease.traceId(),
-				(waiter != null && !waiter.isClaimed()) ? waiter.key() : null);
+				this.view.timeOfDayAt(lease.acquiredAt()), lease.traceId(),
+				(waiter != null && !waiter.hasEnded()) ? waiter.key() : null);
 	}
 
-	private NotedCaller describe(Waiter waiter) {
+	private NotedCaller describe(Waiting waiter) {
 		Thread thread = waiter.thread();
-		return new NotedCaller(false, this.instance + "#", waiter.spec().method(),
-				(thread != null) ? thread.getName() : null, this.clock.timeOfDayAt(waiter.startedAt()),
-				waiter.traceId(), null);
+		return new NotedCaller(false, this.view.instance() + "#", waiter.spec().method(),
+				(thread != null) ? thread.getName() : null, this.view.timeOfDayAt(waiter.startedAt()), waiter.traceId(),
+				null);
 	}
 
 	private void visitAll() {
-		long now = this.clock.nanoTime();
+		long now = this.view.nanoTime();
 		// Waiters first: one that gets its lease in between is not missed
-		List<Waiter> waiters = this.queues.waiters();
-		List<HeldLease> leases = this.queues.leases();
+		List<Waiting> waiters = this.view.waiters();
+		List<Holding> leases = this.view.holders();
 		this.interval = Math.max(INTERVAL, (waiters.size() + leases.size()) * INTERVAL_PER_CALLER);
 		if (!waiters.isEmpty() || !leases.isEmpty() || !this.written.isEmpty()) {
 			this.sweep.by(now + this.interval);
 		}
-		Map<Thread, Waiter> byThread = new HashMap<>();
-		for (Waiter waiter : waiters) {
+		Map<Thread, Waiting> byThread = new HashMap<>();
+		for (Waiting waiter : waiters) {
 			Thread thread = waiter.thread();
 			if (thread != null) {
 				byThread.put(thread, waiter);
 			}
 		}
 		this.blocked = byThread;
-		if (this.notes != null && !this.writing && !this.queues.isClosed()) {
+		if (this.notes != null && !this.writing && !this.stopped) {
 			Selection selection = new Selection(now);
 			leases.forEach(
 					(lease) -> selection.add(lease.key(), lease.name(), lease.acquiredAt(), () -> describe(lease)));
-			waiters.forEach(
-					(waiter) -> selection.add(waiter.key(), waiter.name(), waiter.startedAt(), () -> describe(waiter)));
+			waiters.forEach((waiter) -> selection.add(waiter.key(), waiter.spec().name(), waiter.startedAt(),
+					() -> describe(waiter)));
 			writeChanges(selection.drafts, now);
 		}
 	}
@@ -170,7 +176,7 @@ final class CallerNotes {
 			LockNote draft = drafts.apply(key);
 			this.written.compute(key, (same, before) -> draft.callers().isEmpty() ? null : draft);
 			String text = draft.callers().stream().map(NotedCaller::line).collect(Collectors.joining());
-			batch.put(key, new Note(this.instance, this.version.incrementAndGet(), text));
+			batch.put(key, new Note(this.view.instance(), this.version.incrementAndGet(), text));
 		});
 		if (batch.isEmpty()) {
 			return;
@@ -191,7 +197,9 @@ final class CallerNotes {
 	/**
 	 * Begin to remove notes because the engine stops. Any that remain expire.
 	 */
-	void removeAll() {
+	@Override
+	public void stop() {
+		this.stopped = true;
 		write(this.written.keySet(), (key) -> new LockNote("", List.of(), 0));
 	}
 

@@ -1,10 +1,10 @@
-package io.distributedlock.engine;
+package io.distributedlock.callers;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockCaller;
 import io.distributedlock.LockHolder;
 import io.distributedlock.LockInfo;
@@ -26,14 +27,21 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.NoteStore;
+import io.distributedlock.watch.Holding;
+import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.Waiting;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out who holds and awaits a lock. The state of the lock names the owners, and
- * {@link CallerNotes notes} add the details. The note of an owner that has left is
+ * Finds out which callers hold and await a lock. The state of the lock names the owners,
+ * and {@link CallerNotes notes} add the details. The note of an owner that has left is
  * ignored.
+ *
+ * @since 0.1.0
+ * @hidden
  */
-final class CallerLookup {
+@InternalApi
+public final class CallerLookup {
 
 	/**
 	 * On a quorum, this token stands for all readers.
@@ -47,15 +55,11 @@ final class CallerLookup {
 
 	private static final int MAX_READINGS = 100;
 
-	private final String instance;
+	private final LockView view;
 
 	private final LockStore store;
 
 	private final CallerNotes own;
-
-	private final LocalQueues queues;
-
-	private final LockClock clock;
 
 	private final Duration timeout;
 
@@ -65,22 +69,30 @@ final class CallerLookup {
 	 */
 	private final Map<String, Reading> readings = new ConcurrentHashMap<>();
 
-	CallerLookup(String instance, LockStore store, CallerNotes own, LocalQueues queues, LockClock clock,
-			Duration timeout) {
-		this.instance = instance;
+	/**
+	 * Create an instance.
+	 * @param view the waiters and holders of this instance
+	 * @param store the store of the locks
+	 * @param own describes the callers of this instance
+	 * @param timeout how long to wait for the store
+	 */
+	public CallerLookup(LockView view, LockStore store, CallerNotes own, Duration timeout) {
+		this.view = view;
 		this.store = store;
 		this.own = own;
-		this.queues = queues;
-		this.clock = clock;
 		this.timeout = timeout;
 	}
 
-	LockInfo inspect(String key) {
-		NonBlockingThreads.refuse(key, "Inspect the lock on another thread.");
+	/**
+	 * Read the state of a lock and describe its callers. Blocks the current thread.
+	 * @param key the key of the lock
+	 * @return its callers
+	 */
+	public LockInfo inspect(String key) {
 		try {
-			return StoreCalls.call(this.store, key, LockStore::inspect)
+			return CompletableFuture.completedFuture(key)
+				.thenCompose(this.store::inspect)
 				.thenCompose(this::explain)
-				.toCompletableFuture()
 				.get(this.timeout.toNanos(), TimeUnit.NANOSECONDS);
 		}
 		catch (ExecutionException | TimeoutException ex) {
@@ -96,7 +108,12 @@ final class CallerLookup {
 		}
 	}
 
-	CompletionStage<LockInfo> explain(LockState state) {
+	/**
+	 * Describe the callers of a lock.
+	 * @param state the state of the lock
+	 * @return its callers
+	 */
+	public CompletionStage<LockInfo> explain(LockState state) {
 		if (state.holder() == null) {
 			return CompletableFuture.completedStage(new LockInfo(state.key(), false, List.of(), List.of()));
 		}
@@ -115,7 +132,10 @@ final class CallerLookup {
 			.thenCompose(notes::read)
 			.thenApply((read) -> Stream
 				.concat(here.stream(),
-						read.stream().filter((note) -> !note.author().equals(this.instance)).flatMap(NotedCaller::in))
+						read.stream()
+							.filter((note) -> !note.author().equals(this.view.instance()))
+							.flatMap(NotedCaller::in)
+							.filter((caller) -> isOurs(caller.owner())))
 				.toList())
 			.exceptionally((failure) -> here);
 	}
@@ -127,16 +147,16 @@ final class CallerLookup {
 					: caller.owner().equals(owner));
 	}
 
-	private static List<LockCaller> holders(LockState state, List<String> owners, List<NotedCaller> callers) {
+	private List<LockCaller> holders(LockState state, List<String> owners, List<NotedCaller> callers) {
 		return owners.stream().flatMap((owner) -> {
-			List<LockCaller> noted = holdingAs(owner, callers).map(NotedCaller::describe).toList();
+			List<LockCaller> noted = holdingAs(owner, callers).map(this::describe).toList();
 			return noted.isEmpty() ? withoutNote(owner, (owners.size() == 1) ? state.heldFor() : null) : noted.stream();
 		}).limit(LockStore.MAX_WAITERS).toList();
 	}
 
 	private List<LockCaller> waiters(LockState state, List<String> owners, List<NotedCaller> callers) {
 		// Threads behind a holder of their own instance have no place in the store
-		List<String> present = Stream.of(owners, state.waiters(), List.of(this.instance + "#"))
+		List<String> present = Stream.of(owners, state.waiters(), List.of(this.view.instance() + "#"))
 			.flatMap(List::stream)
 			.toList();
 		List<NotedCaller> noted = callers.stream()
@@ -149,36 +169,45 @@ final class CallerLookup {
 			.stream()
 			.filter((owner) -> noted.stream().noneMatch((caller) -> owner.startsWith(caller.owner())))
 			.flatMap((owner) -> withoutNote(owner, null));
-		return Stream.concat(noted.stream().map(NotedCaller::describe), others).limit(LockStore.MAX_WAITERS).toList();
+		return Stream.concat(noted.stream().map(this::describe), others).limit(LockStore.MAX_WAITERS).toList();
 	}
 
-	private static Stream<LockCaller> withoutNote(String owner, @Nullable Duration heldFor) {
-		LockHolder known = OwnerTokens.describe(owner, heldFor);
+	private LockCaller describe(NotedCaller caller) {
+		return caller.describe(Objects.requireNonNull(this.view.describe(caller.owner(), null)));
+	}
+
+	private boolean isOurs(String owner) {
+		return this.view.describe(owner, null) != null;
+	}
+
+	private Stream<LockCaller> withoutNote(String owner, @Nullable Duration heldFor) {
+		LockHolder known = this.view.describe(owner, heldFor);
 		return (known != null) ? Stream.of(new LockCaller(known.instance(), null, null, known.since(), null, null))
 				: Stream.empty();
 	}
 
 	/**
-	 * Return the method of the holder that has kept a waiter out, or null if it is
-	 * unknown. A waiter without a thread does not wait for the holder's note.
+	 * Find the method of the holder that has kept a waiter out. A waiter without a thread
+	 * does not wait for the holder's note.
+	 * @param waiter the waiter
+	 * @param owner the owner token of the holder
+	 * @param heldFor for how long it has held the lock, or null if that is unknown
+	 * @param mayAsk whether the store may be asked
+	 * @return the method, or null if it is unknown
 	 */
-	@Nullable String holderMethod(Waiter waiter) {
-		SeenHolder holder = waiter.seenHolder();
-		if (holder == null || !OwnerTokens.isOurs(holder.owner())) {
+	public @Nullable String holderMethod(Waiting waiter, String owner, @Nullable Duration heldFor, boolean mayAsk) {
+		if (owner.startsWith(this.view.instance())) {
+			return this.view.holders(waiter.key())
+				.stream()
+				.filter((lease) -> lease.owner().equals(owner))
+				.findFirst()
+				.map(Holding::method)
+				.orElse(null);
+		}
+		if (!mayAsk || !isOurs(owner) || (heldFor != null && heldFor.toNanos() < CallerNotes.MIN_AGE)) {
 			return null;
 		}
-		if (holder.owner().startsWith(this.instance)) {
-			List<HeldLease> leases = new ArrayList<>();
-			this.queues.forEachQueue(waiter.key(),
-					(queue) -> Stream.ofNullable(queue.leaseOf(holder.owner())).forEach(leases::add));
-			return leases.isEmpty() ? null : leases.get(0).method();
-		}
-		long now = this.clock.nanoTime();
-		Duration heldFor = holder.heldFor();
-		if (heldFor != null && heldFor.toNanos() + now - holder.seenAt() < CallerNotes.MIN_AGE) {
-			return null;
-		}
-		CompletableFuture<Optional<String>> method = readMethod(waiter.key(), holder.owner(), now);
+		CompletableFuture<Optional<String>> method = readMethod(waiter.key(), owner, this.view.nanoTime());
 		return ((waiter.thread() != null) ? method.join() : method.getNow(Optional.empty())).orElse(null);
 	}
 

@@ -1,12 +1,12 @@
-package io.distributedlock.engine;
+package io.distributedlock.callers;
 
 import java.time.Instant;
 import java.util.List;
-import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockCaller;
+import io.distributedlock.LockHolder;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteText;
 import org.jspecify.annotations.Nullable;
@@ -43,13 +43,13 @@ record NotedCaller(boolean holds, String owner, @Nullable String method, @Nullab
 	}
 
 	private static boolean isValid(List<String> line) {
-		return line.size() >= 7 && List.of("holder", "waiter").contains(line.get(0)) && OwnerTokens.isOurs(line.get(1))
+		return line.size() >= 7 && List.of("holder", "waiter").contains(line.get(0))
 				&& TIME.matcher(line.get(4)).matches();
 	}
 
-	LockCaller describe() {
-		return new LockCaller(Objects.requireNonNull(OwnerTokens.describe(this.owner, null)).instance(), this.method,
-				this.thread, Instant.ofEpochMilli(this.since), this.traceId, this.waitsFor);
+	LockCaller describe(LockHolder instance) {
+		return new LockCaller(instance.instance(), this.method, this.thread, Instant.ofEpochMilli(this.since),
+				this.traceId, this.waitsFor);
 	}
 
 }

@@ -1,0 +1,8 @@
+/**
+ * Tells instances which methods and threads hold and await each other's locks. Begin with
+ * {@code CallerNotes}. Not API.
+ */
+@NullMarked
+package io.distributedlock.callers;
+
+import org.jspecify.annotations.NullMarked;
