@@ -401,7 +401,8 @@ class CleanUpTests {
 	}
 
 	private void assertThatTheThreadHasNoLeases() {
-		assertThat(leasesOfThisThread()).extracting("latest", "others").containsExactly(null, Map.of());
+		assertThat(leasesOfThisThread()).extracting("latest", "others", "byFormerKey")
+			.containsExactly(null, Map.of(), Map.of());
 	}
 
 	private Object leasesOfThisThread() {
@@ -410,7 +411,7 @@ class CleanUpTests {
 	}
 
 	private LockEngine engine() {
-		return (LockEngine) this.store.engine;
+		return (LockEngine) ReflectionTestUtils.getField(this.store.engine, "engine");
 	}
 
 	private static ConditionFactory await() {
