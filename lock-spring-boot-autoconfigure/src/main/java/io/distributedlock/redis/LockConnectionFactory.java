@@ -166,10 +166,14 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	}
 
 	/**
-	 * Add an action to run when a connection was lost. It must not block.
+	 * Add an action to run once for each connection that is lost. It must not block.
 	 */
-	void whenReconnecting(Runnable action) {
-		on(ReconnectAttemptEvent.class, (event) -> action.run());
+	void whenLost(Runnable action) {
+		on(ReconnectAttemptEvent.class, (event) -> {
+			if (event.getAttempt() <= 1) {
+				action.run();
+			}
+		});
 	}
 
 	/**

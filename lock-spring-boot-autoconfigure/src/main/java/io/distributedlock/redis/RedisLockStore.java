@@ -353,14 +353,12 @@ public final class RedisLockStore implements LockStore {
 			}
 		});
 		factory.whenPrimaryChanged(() -> connection.replace(replaced));
-		factory.whenReconnecting(hints::verify);
+		factory.whenLost(hints::verify);
 		HintCheck hintCheck = this.cluster ? null
 				: new HintCheck(hints, () -> checks.isHeard(channel), System::nanoTime);
-		if (hintCheck != null) {
-			factory.whenConnected(hintCheck::connected);
-		}
+		factory.whenConnected((hintCheck != null) ? hintCheck::connected : hints::verify);
 		if (guard != null && !this.cluster) {
-			factory.whenReconnecting(guard::suspectSwitch);
+			factory.whenLost(guard::suspectSwitch);
 		}
 		this.session = new RedisSession(factory, connection, batcher, new ClusterSlots(this.keys, this.cluster), hints,
 				hintCheck, checks, guard);
