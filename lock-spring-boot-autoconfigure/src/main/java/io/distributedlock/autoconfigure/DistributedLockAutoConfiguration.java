@@ -53,7 +53,7 @@ public final class DistributedLockAutoConfiguration {
 			LockStoreConfigurations.Redis.class, LockStoreConfigurations.NoClient.class,
 			RedisLockTemplateConfigurations.Redis.class, RedisLockTemplateConfigurations.Redlock.class,
 			LockInterceptorConfiguration.class, LockTransactionConfiguration.class, LockCacheConfiguration.class,
-			LockWebConfiguration.class })
+			LockTasksConfiguration.class, LockWebConfiguration.class })
 	@ImportRuntimeHints(RedisLockStoreRuntimeHints.class)
 	static class EnabledConfiguration {
 

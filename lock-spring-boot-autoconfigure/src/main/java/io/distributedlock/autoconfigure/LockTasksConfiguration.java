@@ -1,0 +1,45 @@
+package io.distributedlock.autoconfigure;
+
+import io.distributedlock.task.ObservedTasks;
+import io.distributedlock.task.ProxiedTasks;
+import io.distributedlock.task.RequestTasks;
+
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Role;
+
+/**
+ * Lets the guard of a lease end with the task that has acquired it.
+ */
+@Configuration(proxyBeanMethods = false)
+@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+class LockTasksConfiguration {
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static ProxiedTasks distributedLockProxiedTasks() {
+		return new ProxiedTasks();
+	}
+
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	static ObservedTasks distributedLockObservedTasks() {
+		return new ObservedTasks();
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.SERVLET)
+	@ConditionalOnClass(name = "jakarta.servlet.Filter")
+	static class Requests {
+
+		@Bean
+		RequestTasks distributedLockRequestTasks() {
+			return new RequestTasks();
+		}
+
+	}
+
+}

@@ -1,0 +1,64 @@
+package io.distributedlock.task;
+
+import io.distributedlock.InternalApi;
+import io.distributedlock.engine.ThreadTasks;
+import io.micrometer.observation.Observation;
+import io.micrometer.observation.ObservationHandler;
+import io.micrometer.observation.ObservationRegistry;
+import io.micrometer.observation.transport.ReceiverContext;
+import io.micrometer.observation.transport.RequestReplyReceiverContext;
+
+import org.springframework.scheduling.annotation.SchedulingConfigurer;
+import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import org.springframework.scheduling.support.ScheduledTaskObservationContext;
+
+/**
+ * Reports the runs of {@code @Scheduled} methods and the messages of listener containers
+ * as tasks. Their observations are the only notice of them that Spring gives.
+ *
+ * @since 0.1.0
+ * @hidden
+ */
+@InternalApi
+public final class ObservedTasks implements ObservationHandler<Observation.Context>, SchedulingConfigurer {
+
+	/**
+	 * Observe the scheduled methods of an application that does not do so itself.
+	 */
+	@Override
+	public void configureTasks(ScheduledTaskRegistrar registrar) {
+		if (registrar.getObservationRegistry() == null) {
+			ObservationRegistry registry = ObservationRegistry.create();
+			registry.observationConfig().observationHandler(this);
+			registrar.setObservationRegistry(registry);
+		}
+	}
+
+	@Override
+	public boolean supportsContext(Observation.Context context) {
+		// Spring Integration observes each step of a flow as a receiver
+		return context instanceof ScheduledTaskObservationContext
+				|| (context instanceof ReceiverContext<?> && !(context instanceof RequestReplyReceiverContext<?, ?>)
+						&& !context.getClass().getName().startsWith("org.springframework.integration."));
+	}
+
+	/**
+	 * The first scope is that of the task. Context propagation opens further ones.
+	 */
+	@Override
+	public void onScopeOpened(Observation.Context context) {
+		context.computeIfAbsent(Beginning.class, (key) -> new Beginning(Thread.currentThread(), ThreadTasks.begin()));
+	}
+
+	@Override
+	public void onStop(Observation.Context context) {
+		Beginning beginning = context.get(Beginning.class);
+		if (beginning != null && beginning.thread() == Thread.currentThread()) {
+			ThreadTasks.end(beginning.mark());
+		}
+	}
+
+	private record Beginning(Thread thread, long mark) {
+	}
+
+}
