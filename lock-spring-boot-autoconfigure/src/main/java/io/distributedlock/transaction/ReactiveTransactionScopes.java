@@ -3,18 +3,17 @@ package io.distributedlock.transaction;
 import java.util.concurrent.atomic.AtomicReference;
 
 import io.distributedlock.InternalApi;
-import io.distributedlock.LockLostException;
 import io.distributedlock.interceptor.LockScope;
 import io.distributedlock.interceptor.LockScopes;
+import io.distributedlock.interceptor.call.SubscriptionScope.InnerScopes;
+import io.distributedlock.internal.Warnings;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
-import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 import org.springframework.transaction.reactive.TransactionContext;
 import org.springframework.transaction.reactive.TransactionContextManager;
-import org.springframework.transaction.reactive.TransactionSynchronization;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
 
 /**
@@ -34,6 +33,8 @@ public final class ReactiveTransactionScopes implements LockScopes {
 	private volatile boolean commitGuard = true;
 
 	private final StaleReadCheck staleReads;
+
+	private final Warnings warnings = new Warnings();
 
 	/**
 	 * Create the scopes.
@@ -76,49 +77,25 @@ public final class ReactiveTransactionScopes implements LockScopes {
 		return !this.ownTransactions.isIndependent(invocation);
 	}
 
+	@Override
+	public InnerScopes watchInnerScopes() {
+		return new InnerTransactions(this.warnings);
+	}
+
 	/**
 	 * Return the one scope of a transaction, in which subscriptions may run at the same
 	 * time.
 	 */
-	private static synchronized LockScope scope(TransactionContext transaction, StaleReadCheck staleReads,
-			boolean guarded) {
-		TransactionSynchronizationManager synchronizations = new TransactionSynchronizationManager(transaction);
-		for (TransactionSynchronization each : synchronizations.getSynchronizations()) {
-			if (each instanceof ScopeEnd end) {
-				return end.scope();
+	private static LockScope scope(TransactionContext transaction, StaleReadCheck staleReads, boolean guarded) {
+		synchronized (transaction) {
+			ReactiveTransactionLocks locks = ReactiveTransactionLocks.find(transaction);
+			if (locks == null) {
+				locks = new ReactiveTransactionLocks(transaction,
+						new LockScope((spec) -> staleReads.check(spec, transaction)), guarded);
+				new TransactionSynchronizationManager(transaction).registerSynchronization(locks);
 			}
+			return locks.scope();
 		}
-		LockScope scope = new LockScope((spec) -> staleReads.check(spec, transaction));
-		synchronizations.registerSynchronization(new ScopeEnd(scope, guarded));
-		return scope;
-	}
-
-	/**
-	 * Releases the locks when the transaction has completed.
-	 *
-	 * @param scope holds the locks
-	 * @param guarded whether a lost lock prevents the commit
-	 */
-	private record ScopeEnd(LockScope scope, boolean guarded) implements TransactionSynchronization {
-
-		@Override
-		public Mono<Void> beforeCommit(boolean readOnly) {
-			return Mono.fromRunnable(() -> {
-				String lost = this.guarded ? this.scope.findLost() : null;
-				if (lost != null) {
-					throw new LockLostException(lost, "The transaction was rolled back instead of committed. "
-							+ "Lock '%s' is not held any more, but is needed until the commit. ".formatted(lost)
-							+ "If it has a 'maxHold' or is not renewed, allow enough time for the whole "
-							+ "transaction, or give the locked method a transaction of its own (REQUIRES_NEW).");
-				}
-			});
-		}
-
-		@Override
-		public Mono<Void> afterCompletion(int status) {
-			return Mono.fromCompletionStage(this.scope::end);
-		}
-
 	}
 
 }

@@ -173,7 +173,7 @@ public final class LockInterceptor implements MethodInterceptor {
 		leases.detach();
 		for (LockLease lease : leases) {
 			if (call.endsWhenLost(lease.key())) {
-				lease.onLost((lost) -> future.abort(LockedCall.lost(lost.key())));
+				lease.onLost((lost) -> future.abort(LockedCall.lost(lost.key(), lost)));
 			}
 		}
 		future.completeAfter(stage, release);

@@ -2,9 +2,11 @@ package io.distributedlock.interceptor.call;
 
 import java.util.List;
 
+import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.OnLost;
+import io.distributedlock.ThreadBoundLease;
 
 /**
  * One call of a {@link LockedMethod}, with its keys.
@@ -55,12 +57,13 @@ record LockedCall(LockedMethod method, List<LockSpec> specs, List<LockDefinition
 	/**
 	 * Create the exception of a call that has lost a lock.
 	 * @param key the key of the lock
+	 * @param lease its lease
 	 * @return the exception
 	 */
-	static LockLostException lost(String key) {
+	static LockLostException lost(String key, LockLease lease) {
 		return new LockLostException(key,
 				"Lock '%s' was lost before the call it protects had ended. Others may hold it. ".formatted(key)
-						+ "Do not rely on anything done under it since.");
+						+ "Do not rely on anything done under it since." + ThreadBoundLease.explainLoss(lease));
 	}
 
 }

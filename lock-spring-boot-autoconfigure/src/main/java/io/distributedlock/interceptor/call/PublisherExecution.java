@@ -141,7 +141,8 @@ final class PublisherExecution {
 	private Mono<SubscriptionLocks> acquire(MethodInvocation invocation, LockedCall call, ContextView context) {
 		SubscriptionScope scope = (this.scopes != null) ? this.scopes.find(context) : null;
 		boolean keep = this.scopes != null && scope != null && this.scopes.keepLocksOf(invocation);
-		return SubscriptionLocks.acquire(this.lockOperations.obtain(), call, context, scope, keep);
+		return SubscriptionLocks.acquire(this.lockOperations.obtain(), call, context, scope, keep,
+				(this.scopes != null) ? this.scopes.watchInnerScopes() : null);
 	}
 
 	private static Mono<?> release(SubscriptionLocks locks) {

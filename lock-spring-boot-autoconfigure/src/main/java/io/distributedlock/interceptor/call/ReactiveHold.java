@@ -288,7 +288,7 @@ final class ReactiveHold {
 		}
 		throw new LockLostException(spec.key(),
 				"Lock '%s' was not entered again: this subscription has lost it. End the outer one first."
-					.formatted(spec.key()));
+					.formatted(spec.key()) + ThreadBoundLease.explainLoss(current.lease()));
 	}
 
 	/**

@@ -77,15 +77,18 @@ final class SubscriptionLocks {
 	 */
 	private @Nullable List<ReactiveHold> held = new ArrayList<>(1);
 
+	private final SubscriptionScope.@Nullable InnerScopes innerScopes;
+
 	private volatile @Nullable LockException reason;
 
 	private SubscriptionLocks(LockOperations operations, LockedCall call, Map<String, ReactiveHold> outer,
-			@Nullable SubscriptionScope scope, boolean keep) {
+			@Nullable SubscriptionScope scope, boolean keep, SubscriptionScope.@Nullable InnerScopes innerScopes) {
 		this.operations = operations;
 		this.call = call;
 		this.outer = outer;
 		this.scope = scope;
 		this.keep = keep;
+		this.innerScopes = innerScopes;
 	}
 
 	/**
@@ -95,13 +98,15 @@ final class SubscriptionLocks {
 	 * @param context the context of the subscription
 	 * @param scope the scope of the subscription, or null
 	 * @param keep whether the scope keeps the locks that it does not have yet
+	 * @param innerScopes the scopes that the locks must outlast, or null
 	 * @return the locks, which the caller must release, or the reason why they are not
 	 * held
 	 */
 	static Mono<SubscriptionLocks> acquire(LockOperations operations, LockedCall call, ContextView context,
-			@Nullable SubscriptionScope scope, boolean keep) {
+			@Nullable SubscriptionScope scope, boolean keep, SubscriptionScope.@Nullable InnerScopes innerScopes) {
 		Map<String, ReactiveHold> outer = context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
-		return Mono.create((sink) -> new SubscriptionLocks(operations, call, outer, scope, keep).acquire(sink));
+		return Mono
+			.create((sink) -> new SubscriptionLocks(operations, call, outer, scope, keep, innerScopes).acquire(sink));
 	}
 
 	private void acquire(MonoSink<SubscriptionLocks> sink) {
@@ -341,7 +346,8 @@ final class SubscriptionLocks {
 	 * @return the context with the locks
 	 */
 	Context addTo(Context context) {
-		return context.put(CONTEXT_KEY, byKey(this.outer));
+		Context locked = context.put(CONTEXT_KEY, byKey(this.outer));
+		return (this.innerScopes != null) ? this.innerScopes.watch(locked) : locked;
 	}
 
 	private Map<String, ReactiveHold> byKey(Map<String, ReactiveHold> others) {
@@ -371,7 +377,7 @@ final class SubscriptionLocks {
 			LockSpec spec = this.specs.get(hold.root().lease().key());
 			String key = (spec != null) ? KeySpellings.currentKey(spec) : hold.root().lease().key();
 			if (this.call.endsWhenLost(key)) {
-				hold.root().onLost(this, () -> reaction.accept(LockedCall.lost(key)));
+				hold.root().onLost(this, () -> reaction.accept(LockedCall.lost(key, hold.root().lease())));
 			}
 		}
 		if (heldCount() == 0) {
@@ -383,10 +389,17 @@ final class SubscriptionLocks {
 	/**
 	 * Release all locks, or only leave those that other subscriptions still hold. Further
 	 * calls do nothing.
-	 * @return a stage that completes after the release
+	 * @return a stage that completes after the release, or at once if the release must
+	 * wait for a transaction that the subscription has abandoned
 	 */
 	CompletionStage<?> release() {
-		return leave(true);
+		CompletionStage<?> open = (this.innerScopes != null)
+				? this.innerScopes.whenEnded(this.call.specs().get(0).key()) : null;
+		if (open == null) {
+			return leave(true);
+		}
+		open.whenComplete((ended, failure) -> leave(true));
+		return CompletableFuture.completedStage(null);
 	}
 
 	/**

@@ -11,6 +11,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
+import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
@@ -46,9 +47,9 @@ public abstract class SubscriptionScope {
 
 	/**
 	 * Return a lock that this scope keeps but has lost.
-	 * @return its key, or null if all locks are held
+	 * @return its lease, or null if all locks are held
 	 */
-	public @Nullable String findLost() {
+	public @Nullable LockLease findLost() {
 		List<ReactiveHold> kept;
 		synchronized (this) {
 			kept = List.copyOf(this.holds.values());
@@ -56,7 +57,7 @@ public abstract class SubscriptionScope {
 		for (ReactiveHold hold : kept) {
 			LockLease lease = hold.lease();
 			if (lease != null && !lease.isHeld()) {
-				return lease.key();
+				return lease;
 			}
 		}
 		return null;
@@ -99,6 +100,36 @@ public abstract class SubscriptionScope {
 		default boolean keepLocksOf(MethodInvocation invocation) {
 			return true;
 		}
+
+		/**
+		 * Begin to watch the scopes that a subscription opens under its locks.
+		 * @return the watch, or null if its locks need not outlast them
+		 */
+		default @Nullable InnerScopes watchInnerScopes() {
+			return null;
+		}
+
+	}
+
+	/**
+	 * The scopes that one subscription opens. They may end after it: a transaction
+	 * continues its commit when its subscriber has cancelled.
+	 */
+	public interface InnerScopes {
+
+		/**
+		 * Prepare the context of the locked code.
+		 * @param context its context
+		 * @return a context with the same content, in which scopes are noticed
+		 */
+		Context watch(Context context);
+
+		/**
+		 * Return the end of the scopes that are still open.
+		 * @param key the key of a lock of the subscription, for a message
+		 * @return a stage that completes normally, or null if none is open
+		 */
+		@Nullable CompletionStage<?> whenEnded(String key);
 
 	}
 

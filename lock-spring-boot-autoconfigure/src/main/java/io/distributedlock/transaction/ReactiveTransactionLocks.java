@@ -1,0 +1,129 @@
+package io.distributedlock.transaction;
+
+import java.time.Duration;
+
+import io.distributedlock.LockLease;
+import io.distributedlock.LockLostException;
+import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.interceptor.LockScope;
+import org.jspecify.annotations.Nullable;
+import reactor.core.Disposable;
+import reactor.core.publisher.Mono;
+
+import org.springframework.transaction.reactive.TransactionContext;
+import org.springframework.transaction.reactive.TransactionSynchronization;
+import org.springframework.transaction.reactive.TransactionSynchronizationManager;
+
+/**
+ * The locks that a reactive transaction keeps. They are checked before its commit, and
+ * released after all its other synchronizations.
+ */
+final class ReactiveTransactionLocks implements TransactionSynchronization {
+
+	private static final Duration CHECK_INTERVAL = Duration.ofMillis(200);
+
+	private final TransactionContext transaction;
+
+	private final LockScope scope;
+
+	private final boolean guarded;
+
+	private volatile boolean suspended;
+
+	private volatile boolean endIsRegistered;
+
+	/**
+	 * Create the locks of a transaction.
+	 * @param guarded whether a lost lock prevents the commit
+	 */
+	ReactiveTransactionLocks(TransactionContext transaction, LockScope scope, boolean guarded) {
+		this.transaction = transaction;
+		this.scope = scope;
+		this.guarded = guarded;
+	}
+
+	/**
+	 * Return the locks of a transaction, or null if no lock was acquired in it.
+	 */
+	static @Nullable ReactiveTransactionLocks find(TransactionContext transaction) {
+		synchronized (transaction) {
+			if (transaction.getSynchronizations() == null) {
+				return null;
+			}
+			for (TransactionSynchronization each : new TransactionSynchronizationManager(transaction)
+				.getSynchronizations()) {
+				if (each instanceof ReactiveTransactionLocks locks) {
+					return locks;
+				}
+			}
+			return null;
+		}
+	}
+
+	LockScope scope() {
+		return this.scope;
+	}
+
+	/**
+	 * Return whether an inner transaction has taken the place of this one.
+	 */
+	boolean isSuspended() {
+		return this.suspended;
+	}
+
+	@Override
+	public Mono<Void> suspend() {
+		return Mono.fromRunnable(() -> this.suspended = true);
+	}
+
+	@Override
+	public Mono<Void> resume() {
+		return Mono.fromRunnable(() -> this.suspended = false);
+	}
+
+	@Override
+	public Mono<Void> beforeCommit(boolean readOnly) {
+		return Mono.fromRunnable(() -> {
+			LockLease lost = this.guarded ? this.scope.findLost() : null;
+			if (lost != null) {
+				throw new LockLostException(lost.key(),
+						"The transaction was rolled back instead of committed. "
+								+ "Lock '%s' is not held any more, but the transaction needs it until the commit."
+									.formatted(lost.key())
+								+ ThreadBoundLease.explainLoss(lost));
+			}
+		});
+	}
+
+	/**
+	 * Register the release behind all other synchronizations. Spring completes none of
+	 * them if one fails after the commit, so the transaction is watched, too.
+	 */
+	@Override
+	public Mono<Void> beforeCompletion() {
+		return Mono.fromRunnable(() -> {
+			Disposable watch = InnerTransactions.whenFalse(this.transaction::isActualTransactionActive, CHECK_INTERVAL)
+				.subscribe((over) -> this.scope.end());
+			new TransactionSynchronizationManager(this.transaction).registerSynchronization(new End(this.scope, watch));
+			this.endIsRegistered = true;
+		});
+	}
+
+	@Override
+	public Mono<Void> afterCompletion(int status) {
+		return Mono.defer(() -> this.endIsRegistered ? Mono.empty() : Mono.fromCompletionStage(this.scope::end));
+	}
+
+	private record End(LockScope scope, Disposable watch) implements TransactionSynchronization {
+
+		@Override
+		public Mono<Void> afterCompletion(int status) {
+			return Mono.fromCompletionStage(() -> {
+				this.watch.dispose();
+				return this.scope.end();
+			});
+		}
+
+	}
+
+}

@@ -1,0 +1,228 @@
+package io.distributedlock.transaction;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+import io.distributedlock.DistributedLock;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
+import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.transaction.ReactiveTransactionScopesTests.RecordingTransactions;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestInstance.Lifecycle;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+import reactor.util.context.Context;
+
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.reactive.GenericReactiveTransaction;
+import org.springframework.transaction.reactive.TransactionContextManager;
+import org.springframework.transaction.reactive.TransactionSynchronization;
+import org.springframework.transaction.reactive.TransactionSynchronizationManager;
+import org.springframework.transaction.reactive.TransactionalOperator;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+
+/**
+ * Tests that a lock outlasts a reactive transaction, however that ends.
+ */
+@TestInstance(Lifecycle.PER_CLASS)
+class ReactiveTransactionEndTests {
+
+	private final SlowTransactions manager = new SlowTransactions();
+
+	private final TransactionalOperator transaction = TransactionalOperator.create(this.manager);
+
+	private final AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
+
+	private final Stock stock;
+
+	ReactiveTransactionEndTests() {
+		TestPropertyValues.of("distributed-lock.store=memory").applyTo(this.context);
+		this.context.registerBean(SlowTransactions.class, () -> this.manager);
+		this.context.register(Transactions.class, Stock.class, DistributedLockAutoConfiguration.class);
+		this.context.refresh();
+		this.stock = this.context.getBean(Stock.class);
+	}
+
+	@BeforeEach
+	void reset() {
+		this.manager.reply = Sinks.empty();
+	}
+
+	@AfterAll
+	void close() {
+		this.context.close();
+	}
+
+	@Test
+	void lockOutlastsTheCommitOfACancelledCall() {
+		assertHeldUntilTheReply(this.stock.sell(Mono.empty()).subscribe());
+	}
+
+	@Test
+	void lockOutlastsTheRollbackOfACancelledCall() {
+		assertHeldUntilTheReply(this.stock.sell(Mono.never()).subscribe());
+	}
+
+	@Test
+	void lockOutlastsATransactionThatBeginsLaterInTheCall() {
+		Sinks.Empty<Void> start = Sinks.empty();
+		Flux<Integer> body = start.asMono()
+			.thenMany(this.transaction.transactional(Flux.just(1)).contextWrite(Context.of("tenant", "a")));
+		Disposable call = this.stock.locked(body).subscribe();
+		awaitHeld(true);
+		start.tryEmitEmpty();
+		assertHeldUntilTheReply(call);
+	}
+
+	@Test
+	void lockOutlastsATransactionThatTheCallCancelsItself() {
+		Flux<Integer> first = this.transaction.transactional(Flux.just(1).concatWith(Mono.never())).take(1);
+		assertThat(this.stock.locked(first).blockLast(Duration.ofSeconds(20))).isEqualTo(1);
+		assertHeldUntilTheReply(() -> {
+		});
+	}
+
+	@Test
+	void lockOutlastsItsOwnTransactionButNotTheOneAroundIt() {
+		Sinks.One<String> timeout = Sinks.one();
+		Disposable outer = this.transaction
+			.transactional(this.stock.sellAlone().timeout(timeout.asMono(), Mono.empty()).then(Mono.never()))
+			.subscribe();
+		assertHeldUntilTheReply(() -> timeout.tryEmitValue("now"));
+		outer.dispose();
+	}
+
+	@Test
+	void lockInsideATransactionOutlastsLaterSynchronizations() {
+		this.manager.reply.tryEmitEmpty();
+		List<Boolean> held = new CopyOnWriteArrayList<>();
+		this.transaction.transactional(this.stock.sell(Mono.empty()).then(register(new TransactionSynchronization() {
+
+			@Override
+			public Mono<Void> afterCompletion(int status) {
+				return Mono.fromRunnable(() -> held.add(isHeld()));
+			}
+
+		}))).block();
+		assertThat(held).containsExactly(true);
+		assertThat(isHeld()).isFalse();
+	}
+
+	@Test
+	void lockInsideATransactionIsReleasedIfAnotherSynchronizationFailsAfterTheCommit() {
+		this.manager.reply.tryEmitEmpty();
+		Mono<Void> body = this.stock.sell(Mono.empty()).then(register(new TransactionSynchronization() {
+
+			@Override
+			public Mono<Void> afterCommit() {
+				return Mono.error(new IllegalStateException("after the commit"));
+			}
+
+		}));
+		assertThatIllegalStateException().isThrownBy(this.transaction.transactional(body)::block);
+		awaitHeld(false);
+	}
+
+	@Test
+	void lockedCodeHasTheContextOfItsCallerAndTransactionsOfItsOwn() {
+		this.manager.reply.tryEmitEmpty();
+		Flux<Object> transactions = Flux.range(0, 2)
+			.concatMap((i) -> this.transaction.transactional(TransactionContextManager.currentContext()));
+		assertThat(this.stock.locked(transactions).collectList().block()).hasSize(2).doesNotHaveDuplicates();
+		Flux<String> read = Flux.deferContextual((view) -> Flux.just(view.get("a") + "," + view.hasKey("b")));
+		assertThat(this.stock.locked(read.contextWrite((inner) -> inner.delete("b")))
+			.contextWrite(Context.of("a", 1, "b", 2))
+			.blockLast()).isEqualTo("1,false");
+		assertThat(isHeld()).isFalse();
+	}
+
+	private void assertHeldUntilTheReply(Disposable cancellation) {
+		// The store in memory grants a free lock on the thread of the subscriber
+		assertThat(isHeld()).isTrue();
+		cancellation.dispose();
+		LockSpec briefly = LockSpec.of("stock").withWaitTime(Duration.ofMillis(50));
+		assertThat(this.context.getBean(LockOperations.class).tryAcquire(briefly).map(LockLease::release)).isEmpty();
+		this.manager.reply.tryEmitEmpty();
+		awaitHeld(false);
+	}
+
+	private static Mono<Void> register(TransactionSynchronization synchronization) {
+		return TransactionSynchronizationManager.forCurrentTransaction()
+			.doOnNext((current) -> current.registerSynchronization(synchronization))
+			.then();
+	}
+
+	private void awaitHeld(boolean held) {
+		Awaitility.await().pollInterval(Duration.ofMillis(5)).until(() -> isHeld() == held);
+	}
+
+	private boolean isHeld() {
+		return this.context.getBean(LockTemplate.class).activity(0).holding() > 0;
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@EnableTransactionManagement(proxyTargetClass = true)
+	static class Transactions {
+
+	}
+
+	static class Stock {
+
+		@DistributedLock(name = "stock")
+		@Transactional
+		Mono<Void> sell(Mono<Void> body) {
+			return body;
+		}
+
+		@DistributedLock(name = "stock")
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		Mono<Void> sellAlone() {
+			return Mono.empty();
+		}
+
+		@DistributedLock(name = "stock")
+		<T> Flux<T> locked(Flux<T> body) {
+			return body;
+		}
+
+	}
+
+	/**
+	 * Transactions whose commit and rollback wait for a reply.
+	 */
+	static class SlowTransactions extends RecordingTransactions {
+
+		private volatile Sinks.Empty<Void> reply = Sinks.empty();
+
+		@Override
+		protected Mono<Void> doCommit(TransactionSynchronizationManager synchronizations,
+				GenericReactiveTransaction status) {
+			return this.reply.asMono();
+		}
+
+		@Override
+		protected Mono<Void> doRollback(TransactionSynchronizationManager synchronizations,
+				GenericReactiveTransaction status) {
+			return this.reply.asMono();
+		}
+
+	}
+
+}
