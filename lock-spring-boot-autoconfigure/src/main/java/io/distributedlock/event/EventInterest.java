@@ -1,12 +1,13 @@
 package io.distributedlock.event;
 
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
 import io.distributedlock.LockEvent;
-import org.jspecify.annotations.Nullable;
 
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.PayloadApplicationEvent;
@@ -50,23 +51,29 @@ final class EventInterest {
 		if (!(context instanceof AbstractApplicationContext known)) {
 			return true;
 		}
-		return known.getApplicationListeners()
-			.stream()
-			.anyMatch((listener) -> new GenericApplicationListenerAdapter(listener).supportsEventType(event))
-				|| Arrays.stream(context.getBeanNamesForType(ApplicationListener.class, true, false))
-					.anyMatch((name) -> !known.getBeanFactory().containsSingleton(name)
-							&& supports(context.getType(name, false), event));
+		ConfigurableListableBeanFactory beans = known.getBeanFactory();
+		List<ApplicationListener<?>> listeners = new ArrayList<>(known.getApplicationListeners());
+		for (String name : beans.getBeanNamesForType(ApplicationListener.class, true, false)) {
+			Object existing = beans.getSingleton(name);
+			// Only the return type of its @Bean method shows what a lambda listens to
+			if (beans.containsBeanDefinition(name)
+					&& !supports(beans.getMergedBeanDefinition(name).getResolvableType(), event)) {
+				listeners.removeIf((listener) -> listener == existing);
+			}
+			else if (existing == null && supports(ResolvableType.forClass(beans.getType(name, false)), event)) {
+				return true;
+			}
+		}
+		return listeners.stream()
+			.anyMatch((listener) -> new GenericApplicationListenerAdapter(listener).supportsEventType(event));
 	}
 
 	/**
-	 * Return whether a listener that does not exist yet will support an event. If its
-	 * class declares no event type, assume that it supports all.
+	 * Return whether a listener of a type may support an event. If the type declares no
+	 * event type, assume that it supports all.
 	 */
-	private static boolean supports(@Nullable Class<?> listener, ResolvableType event) {
-		if (listener == null) {
-			return true;
-		}
-		ResolvableType declared = ResolvableType.forClass(listener).as(ApplicationListener.class).getGeneric();
+	private static boolean supports(ResolvableType listener, ResolvableType event) {
+		ResolvableType declared = listener.as(ApplicationListener.class).getGeneric();
 		return declared.resolve() == null || declared.isAssignableFrom(event);
 	}
 

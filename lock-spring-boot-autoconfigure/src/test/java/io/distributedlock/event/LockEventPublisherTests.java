@@ -134,6 +134,12 @@ class LockEventPublisherTests {
 	}
 
 	@Test
+	void lambdasListenToWhatTheirBeanMethodsDeclare() {
+		this.contextRunner.withUserConfiguration(LambdaListeners.class)
+			.run((context) -> assertThat(wanted(context)).containsExactly(LockEvent.Lost.class));
+	}
+
+	@Test
 	void listenersOfAParentContextAreFound() {
 		new ApplicationContextRunner().withBean(LossesOnly.class)
 			.run((parent) -> this.contextRunner.withParent(parent.getSourceApplicationContext())
@@ -284,6 +290,23 @@ class LockEventPublisherTests {
 		@Override
 		public void onApplicationEvent(ContextClosedEvent event) {
 			// Only counts
+		}
+
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	static class LambdaListeners {
+
+		@Bean
+		ApplicationListener<ContextClosedEvent> closedListener() {
+			return (event) -> {
+			};
+		}
+
+		@Bean
+		ApplicationListener<PayloadApplicationEvent<LockEvent.Lost>> lostListener() {
+			return (event) -> {
+			};
 		}
 
 	}
