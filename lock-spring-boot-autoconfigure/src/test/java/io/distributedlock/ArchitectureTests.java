@@ -69,6 +69,8 @@ class ArchitectureTests {
 
 	private static final String TRANSACTION = API + ".transaction..";
 
+	private static final String[] WATCHERS = { API + ".callers..", API + ".deadlock..", API + ".pool.." };
+
 	private static final String WALL_CLOCK = API + ".redis.redlock.WallClock";
 
 	private static final String DAY_CLOCK = API + ".engine.LockClock";
@@ -127,6 +129,23 @@ class ArchitectureTests {
 	}
 
 	@ArchTest
+	static final ArchRule watchersKnowNoEngine = noClasses().that()
+		.resideInAnyPackage(WATCHERS)
+		.should()
+		.dependOnClassesThat()
+		.resideInAPackage(ENGINE)
+		.because("they see it through package watch");
+
+	@ArchTest
+	static final ArchRule coreOfTheEngineKnowsNoWatcher = noClasses().that()
+		.resideInAPackage(ENGINE)
+		.and()
+		.haveNameNotMatching(".*\\.(LockEngine|LockTemplate)")
+		.should()
+		.dependOnClassesThat()
+		.resideInAnyPackage(WATCHERS);
+
+	@ArchTest
 	static final ArchRule interceptorKnowsNoEngineAndNoStoreImplementation = noClasses().that()
 		.resideInAPackage(INTERCEPTOR)
 		.should()
@@ -166,6 +185,8 @@ class ArchitectureTests {
 	@ArchTest
 	static final ArchRule locksDoNotReadTheWallClock = noClasses().that()
 		.resideInAnyPackage(ENGINE, REDIS, MEMORY, INTERNAL)
+		.or()
+		.resideInAnyPackage(WATCHERS)
 		.and()
 		.doNotHaveFullyQualifiedName(WALL_CLOCK)
 		.and()

@@ -194,6 +194,27 @@ class ConnectionPoolTests {
 	}
 
 	@Test
+	void waiterThatBacksOffEndsAStallRatherThanAnOrdinaryOne() {
+		Phaser begun = new Phaser(3);
+		try (LockLease lease = this.locks.acquire(LOCK)) {
+			for (int i = 0; i < 2; i++) {
+				call(() -> inTransaction(() -> {
+					begun.arriveAndAwaitAdvance();
+					locked(LOCK, () -> this.order.add("with"));
+				}));
+			}
+			call(() -> inTransaction(() -> {
+				begun.arriveAndAwaitAdvance();
+				assertThat(this.locks.tryAcquire(LOCK.withWaitTime(Duration.ofMinutes(1)))).isEmpty();
+			}));
+			await(() -> waiting() == 3);
+			inTransaction(() -> this.order.add("holder"));
+		}
+		assertThat(failures()).isEmpty();
+		assertThat(this.order).containsExactly("holder", "with", "with");
+	}
+
+	@Test
 	void noWaiterFailsIfTheHolderNeedsNoConnection() {
 		try (LockLease lease = this.locks.acquire(LOCK)) {
 			queueUpInTransactions(LOCK, 3);
