@@ -123,7 +123,7 @@ groups:
           severity: warning
         annotations:
           summary: Job {{ $labels.name }} is overdue
-          description: No instance has started the due run, or the last run has not ended. See /actuator/locks?scope=jobs.
+          description: No instance has started the due run. The previous run may hang, or another task may block the scheduler. See /actuator/locks?scope=jobs.
 
       - alert: ScheduledJobFailed
         expr: max by (name) (distributed_lock_job_failed) > 0
@@ -131,5 +131,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The last run of job {{ $labels.name }} failed or died
-          description: /actuator/locks?scope=jobs names the instance and the exception.
+          summary: Job {{ $labels.name }} failed or died, and has not succeeded since
+          description: /actuator/locks?scope=jobs names the key, the instance and the exception.

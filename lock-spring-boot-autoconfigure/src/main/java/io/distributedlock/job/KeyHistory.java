@@ -59,7 +59,7 @@ final class KeyHistory {
 	}
 
 	private void add(PlannedTask task, Caller caller) {
-		this.tasks.keySet().removeIf(PlannedTask::hasEnded);
+		this.tasks.keySet().removeIf(PlannedTask::isRetired);
 		if (task.repeats() && (this.tasks.size() < MAX_TASKS || this.tasks.containsKey(task))) {
 			this.tasks.merge(task, caller, (old, now) -> new Caller(old.own(), now.kind(), now.due()));
 		}
@@ -144,7 +144,7 @@ final class KeyHistory {
 			failed = this.failing;
 			lastSuccess = this.success;
 		}
-		List<PlannedTask> live = this.tasks.keySet().stream().filter((task) -> !task.hasEnded()).toList();
+		List<PlannedTask> live = this.tasks.keySet().stream().filter((task) -> !task.isRetired()).toList();
 		LongStream next = live.isEmpty() ? dueTimes.next(snapshot.time())
 				: live.stream().flatMapToLong((task) -> task.nextDue(progress).stream());
 		long missing = live.stream()

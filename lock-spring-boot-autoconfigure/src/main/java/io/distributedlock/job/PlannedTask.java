@@ -109,6 +109,14 @@ class PlannedTask {
 		return planned != null && planned.isDone();
 	}
 
+	/**
+	 * Return whether the application has ended the task. If an exception has ended it,
+	 * its runs are missing.
+	 */
+	boolean isRetired() {
+		return isCancelled();
+	}
+
 	boolean repeats() {
 		return false;
 	}

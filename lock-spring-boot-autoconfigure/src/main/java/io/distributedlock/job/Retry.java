@@ -1,9 +1,12 @@
 package io.distributedlock.job;
 
 import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.LockException;
+import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.job.JobRun.Chance;
 import org.apache.commons.logging.Log;
@@ -13,10 +16,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tries a due time again that a firing could not claim because the store failed.
  * <p>
- * The timer reads the record until the store answers, so no thread of the scheduler
- * waits. If the due time is still unclaimed, the scheduler executes the whole task again.
- * Calling only the job's method would lose what the task sets up for it, such as the
- * current tenant, and would leave out the rest of a loop.
+ * The record is read in the background until the store answers, so no thread of the
+ * scheduler waits. If the due time is still unclaimed, the scheduler executes the whole
+ * task again. Calling only the job's method would lose what the task sets up for it, such
+ * as the current tenant, and would leave out the rest of a loop.
  */
 final class Retry {
 
@@ -25,6 +28,12 @@ final class Retry {
 	private static final long FIRST_PAUSE = TimeUnit.MILLISECONDS.toNanos(100);
 
 	private static final long LONGEST_PAUSE = TimeUnit.SECONDS.toNanos(5);
+
+	/**
+	 * Asking a scheduler waits while a trigger of the application computes. Neither the
+	 * timer nor a thread of the store may do that.
+	 */
+	private static final Executor CHECKS = CompletionThreads.create();
 
 	private final Jobs jobs;
 
@@ -67,7 +76,7 @@ final class Retry {
 	}
 
 	private synchronized void checkLater(JobRun run) {
-		LockTimer.SHARED.schedule(() -> check(run), this.pause);
+		LockTimer.SHARED.schedule(() -> CHECKS.execute(() -> check(run)), this.pause);
 		this.pause = Math.min(2 * this.pause, LONGEST_PAUSE);
 	}
 
@@ -80,8 +89,7 @@ final class Retry {
 			checkLater(run);
 			return;
 		}
-		// The reply arrives on a thread of the store, which must not call the scheduler
-		run.chance().thenAccept((chance) -> LockTimer.SHARED.schedule(() -> decide(run, chance), 0));
+		run.chance().thenAcceptAsync((chance) -> decide(run, chance), CHECKS);
 	}
 
 	@SuppressWarnings("FutureReturnValueIgnored")
@@ -104,7 +112,7 @@ final class Retry {
 		try {
 			this.task.scheduler()
 				.schedule(this.task.code().replacedBy(() -> execute(run, next)),
-						this.task.scheduler().getClock().instant());
+						Objects.requireNonNull(next.dueTime()));
 		}
 		catch (RuntimeException ex) {
 			logger.debug("The scheduler has refused another attempt of a job, as it does when it stops", ex);

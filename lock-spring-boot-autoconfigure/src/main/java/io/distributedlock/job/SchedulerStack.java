@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import io.distributedlock.job.Firing.Kind;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.interceptor.AsyncExecutionInterceptor;
 import org.springframework.scheduling.support.DelegatingErrorHandlingRunnable;
 import org.springframework.scheduling.support.ScheduledMethodRunnable;
 
@@ -100,7 +101,8 @@ final class SchedulerStack {
 			.anyMatch((frame) -> frame.getClassName().equals(FUTURE) && frame.getMethodName().equals("runAndReset"))) {
 			return Kind.REPEATED;
 		}
-		boolean scheduler = has(SCHEDULER, TIMER, "java.util.TimerThread", "org.quartz.core.JobRunShell");
+		boolean scheduler = has(SCHEDULER, TIMER, "java.util.TimerThread", "org.quartz.core.JobRunShell",
+				AsyncExecutionInterceptor.class.getName());
 		boolean executor = has(FUTURE, "java.util.concurrent.ForkJoinTask",
 				"java.util.concurrent.CompletableFuture$AsyncRun",
 				"java.util.concurrent.CompletableFuture$AsyncSupply");

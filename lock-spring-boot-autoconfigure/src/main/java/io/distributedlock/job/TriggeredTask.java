@@ -108,6 +108,15 @@ final class TriggeredTask extends PlannedTask {
 	}
 
 	@Override
+	boolean isRetired() {
+		return isCancelled() || (hasEnded() && isFinished());
+	}
+
+	private synchronized boolean isFinished() {
+		return this.finished;
+	}
+
+	@Override
 	synchronized Firing take() {
 		Plan chosen = null;
 		for (Plan plan : this.plans.values()) {

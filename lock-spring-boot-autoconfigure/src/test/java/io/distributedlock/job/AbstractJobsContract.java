@@ -3,6 +3,7 @@ package io.distributedlock.job;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.LockLease;
@@ -76,6 +77,7 @@ public abstract class AbstractJobsContract {
 			context.registerBean(MeterRegistry.class, () -> meters);
 			context.registerBean(ObservationRegistry.class, () -> observations);
 			context.registerBean(ManualScheduler.class, () -> new ManualScheduler(() -> this.start.plus(this.elapsed)));
+			context.registerBean(Loops.class);
 			context.registerBean(Work.class, () -> new Work(() -> {
 				this.runs.incrementAndGet();
 				this.body.run();
@@ -221,6 +223,39 @@ public abstract class AbstractJobsContract {
 		await().until(() -> gauge("last.success", "dying") == status.lastSuccess().toEpochMilli() / 1000.0);
 	}
 
+	@Test
+	void eachKeyRunsOnceAndEveryInstanceShowsIt() {
+		this.body = () -> {
+			if (LockLease.ensureCurrent().key().endsWith("b")) {
+				failJob();
+			}
+		};
+		this.elapsed = Duration.ofHours(24);
+		assertThatIllegalStateException().isThrownBy(() -> fire(this.a, "billAll"));
+		fire(this.b, "billAll");
+		assertThat(this.runs).hasValue(3);
+		LockStore store = this.a.getBean(LockStore.class);
+		// The first instance has not called the last key, and finds it in the store's
+		// list
+		await().atMost(Duration.ofMinutes(1))
+			.untilAsserted(
+					() -> assertThat((store.mode().equals("memory") ? this.b : this.a).getBean(Jobs.class).statuses())
+						.extracting((job) -> job.name() + " " + job.outcome())
+						.containsSubsequence("tenant::a, 1 succeeded", "tenant::b failed", "tenant::c succeeded"));
+		await().until(() -> gauge("failed", "tenant") == 1);
+	}
+
+	@Test
+	void keyWithAFormerSpellingHasARecord() {
+		this.elapsed = Duration.ofHours(24);
+		fire(this.a, "billRegion");
+		fire(this.b, "billRegion");
+		assertThat(this.runs).hasValue(1);
+		assertThat(JobApplication.status(this.b, "region::a-b-c").outcome()).isEqualTo("succeeded");
+		this.b.getBean(Work.class).region("a-b", "c");
+		assertThat(this.runs).hasValue(2);
+	}
+
 	private double gauge(String name, String job) {
 		MeterRegistry meters = new SimpleMeterRegistry();
 		this.b.getBean(JobMeters.class).bindTo(meters);
@@ -239,12 +274,42 @@ public abstract class AbstractJobsContract {
 		throw new IllegalStateException("failed on purpose");
 	}
 
+	static class Loops {
+
+		private final Work work;
+
+		Loops(Work work) {
+			this.work = work;
+		}
+
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		void billAll() {
+			List.of("a, 1", "b", "c").forEach(this.work::tenant);
+		}
+
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		void billRegion() {
+			this.work.region("a-b", "c");
+		}
+
+	}
+
 	static class Work {
 
 		private final Runnable body;
 
 		Work(Runnable body) {
 			this.body = body;
+		}
+
+		@ScheduledLock(name = "tenant", key = "#p0")
+		void tenant(String tenant) {
+			this.body.run();
+		}
+
+		@ScheduledLock(name = "region", key = "#p0 + '-' + #p1")
+		void region(String tenant, String region) {
+			this.body.run();
 		}
 
 		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")

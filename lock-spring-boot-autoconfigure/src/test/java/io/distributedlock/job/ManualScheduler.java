@@ -4,10 +4,13 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Delayed;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
 
 import org.springframework.scheduling.Trigger;
 import org.springframework.scheduling.concurrent.ConcurrentTaskScheduler;
@@ -18,7 +21,7 @@ import org.springframework.scheduling.support.SimpleTriggerContext;
  */
 final class ManualScheduler extends ConcurrentTaskScheduler {
 
-	final List<Entry> entries = new ArrayList<>();
+	final List<Entry> entries = new CopyOnWriteArrayList<>();
 
 	ManualScheduler(InstantSource clock) {
 		super((ScheduledExecutorService) null);
@@ -31,21 +34,34 @@ final class ManualScheduler extends ConcurrentTaskScheduler {
 
 	@Override
 	public ScheduledFuture<?> schedule(Runnable task, Trigger trigger) {
-		this.entries.add(new Entry(task, trigger));
-		return null;
+		Entry entry = new Entry(task, trigger);
+		this.entries.add(entry);
+		return entry;
+	}
+
+	@Override
+	public ScheduledFuture<?> schedule(Runnable task, Instant start) {
+		return schedule(task, (context) -> (context.lastCompletion() != null) ? null : start);
 	}
 
 	@Override
 	public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, Duration period) {
-		return schedule(task, (context) -> null);
+		return scheduleAtFixedRate(task, getClock().instant(), period);
+	}
+
+	@Override
+	public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, Instant start, Duration period) {
+		return schedule(task, (context) -> (context.lastCompletion() != null)
+				? context.lastScheduledExecution().plus(period) : start);
 	}
 
 	@Override
 	public ScheduledFuture<?> scheduleWithFixedDelay(Runnable task, Instant start, Duration delay) {
-		return schedule(task, (context) -> null);
+		return schedule(task,
+				(context) -> (context.lastCompletion() != null) ? context.lastCompletion().plus(delay) : start);
 	}
 
-	final class Entry {
+	final class Entry extends CompletableFuture<Void> implements ScheduledFuture<Void> {
 
 		final Runnable task;
 
@@ -53,12 +69,22 @@ final class ManualScheduler extends ConcurrentTaskScheduler {
 
 		private final SimpleTriggerContext context = new SimpleTriggerContext(getClock());
 
-		Instant due;
+		volatile Instant due;
 
 		Entry(Runnable task, Trigger trigger) {
 			this.task = task;
 			this.trigger = trigger;
 			this.due = trigger.nextExecution(this.context);
+		}
+
+		@Override
+		public long getDelay(TimeUnit unit) {
+			return (this.due != null) ? unit.convert(Duration.between(getClock().instant(), this.due)) : 0;
+		}
+
+		@Override
+		public int compareTo(Delayed other) {
+			return Long.compare(getDelay(TimeUnit.MILLISECONDS), other.getDelay(TimeUnit.MILLISECONDS));
 		}
 
 		void fire() {

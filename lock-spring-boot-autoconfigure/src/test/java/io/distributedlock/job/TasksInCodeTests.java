@@ -1,0 +1,417 @@
+package io.distributedlock.job;
+
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+import io.distributedlock.LockFailureListener;
+import io.distributedlock.ScheduledLock;
+import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.LockStore;
+import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
+import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.core.task.SimpleAsyncTaskExecutor;
+import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.Trigger;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.annotation.SchedulingConfigurer;
+import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+import org.springframework.scheduling.config.CronTask;
+import org.springframework.scheduling.config.ScheduledTaskHolder;
+import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import org.springframework.scheduling.support.CronTrigger;
+import org.springframework.scheduling.support.ScheduledMethodRunnable;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+/**
+ * Jobs that other tasks call, and tasks that call no job. The clocks of the schedulers
+ * stand just before six o'clock, so each cron task fires once.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+@Timeout(120)
+class TasksInCodeTests {
+
+	private static final Instant SIX = Instant.parse("2026-01-01T06:00:00Z");
+
+	private static final Clock JUST_BEFORE = Clock.fixed(SIX.minusMillis(10), ZoneOffset.UTC);
+
+	private static final CronTrigger DAILY = new CronTrigger("0 0 6 * * *", ZoneOffset.UTC);
+
+	private final LockStore store = new MemoryLockStore();
+
+	private final List<String> runs = new CopyOnWriteArrayList<>();
+
+	private final AtomicInteger skips = new AtomicInteger();
+
+	private final List<GenericApplicationContext> instances = new ArrayList<>();
+
+	private ScheduledTaskRegistrar registrar;
+
+	@AfterEach
+	void closeInstances() {
+		this.instances.forEach(GenericApplicationContext::close);
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void otherTasksReachTheSchedulerAsTheyDoWithoutJobs(boolean withJobs) {
+		List<Runnable> received = new ArrayList<>();
+		ThreadPoolTaskScheduler scheduler = new RecordingScheduler(received);
+		GenericApplicationContext context = start((beans) -> {
+			beans.registerBean(Innocent.class);
+			beans.registerBean(SchedulingConfigurer.class, () -> (tasks) -> {
+				this.registrar = tasks;
+				tasks.setScheduler(scheduler);
+				tasks.addTriggerTask(this.runs::size, DAILY);
+			});
+			if (withJobs) {
+				beans.registerBean(Report.class);
+				beans.registerBean(Billing.class, () -> new Billing(this.runs));
+			}
+		});
+		List<Runnable> registered = context.getBean(ScheduledTaskHolder.class)
+			.getScheduledTasks()
+			.stream()
+			.map((task) -> task.getTask().getRunnable())
+			.toList();
+		assertThat(received).filteredOn(registered::contains).hasSize(2);
+		assertThat(received).filteredOn((task) -> !registered.contains(task))
+			.extracting((task) -> ((ScheduledMethodRunnable) task).getMethod().getName() + " " + task)
+			.isEqualTo(withJobs ? List.of("send " + Report.class.getName() + ".send") : List.of());
+		assertThat(((ThreadPoolTaskScheduler) this.registrar.getScheduler()).getClock()).isSameAs(scheduler.getClock());
+	}
+
+	@Test
+	void registrarGetsBackASchedulerThatCannotHaveAProxy() {
+		TaskScheduler scheduler = scheduler("thread for each task");
+		start(scheduler, (tasks, billing) -> {
+			tasks.setScheduler(scheduler);
+			tasks.addTriggerTask(billing::invoices, DAILY);
+		});
+		assertThat(this.registrar.getScheduler()).isSameAs(scheduler);
+		awaitCalls(1);
+		assertThat(this.runs).containsExactly("invoices " + SIX);
+	}
+
+	@Test
+	void shedLockLocksItsMethodsInTheScheduler() {
+		List<String> locked = new CopyOnWriteArrayList<>();
+		start((beans) -> {
+			beans.registerBean(TaskScheduler.class, () -> scheduler("pool"));
+			beans.registerBean(LockProvider.class, () -> (lock) -> {
+				locked.add(lock.getName());
+				return Optional.empty();
+			});
+			beans.registerBean(Migrating.class);
+		});
+		await().untilAsserted(() -> assertThat(locked).containsExactlyInAnyOrder("theirs", "both"));
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "pool", "thread for each task" })
+	void eachTenantRunsOnceWithItsOwnTaskOrInALoop(String kind, CapturedOutput output) {
+		for (int calls : List.of(7, 14)) {
+			start(scheduler(kind), (tasks, billing) -> {
+				for (int i = 0; i < 3; i++) {
+					String tenant = "task" + i;
+					Instant due = SIX.plusMillis(i);
+					tasks.addTriggerTask(() -> billing.bill(tenant),
+							(context) -> (context.lastCompletion() != null) ? null : due);
+				}
+				tasks.addTriggerTask(() -> List.of("a", "b").forEach(billing::bill), DAILY);
+				tasks.addTriggerTask(() -> billing.reactive("r").block(), DAILY);
+				tasks.addTriggerTask(billing::invoices, DAILY);
+			});
+			awaitCalls(calls);
+		}
+		assertThat(this.runs).containsExactlyInAnyOrder("task0 " + SIX, "task1 " + SIX.plusMillis(1),
+				"task2 " + SIX.plusMillis(2), "a " + SIX, "b " + SIX, "r " + SIX, "invoices " + SIX);
+		assertThat(output).doesNotContain("WARN");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "pool", "thread for each task" })
+	void tasksWithAnIntervalRunOnce(String kind, CapturedOutput output) {
+		for (int calls : List.of(2, 4)) {
+			TaskScheduler scheduler = scheduler(kind);
+			start(scheduler, (tasks, billing) -> {
+				tasks.setScheduler(scheduler);
+				tasks.addFixedRateTask(() -> billing.bill("rate"), Duration.ofHours(1));
+				tasks.addFixedDelayTask(() -> billing.bill("delay"), Duration.ofHours(1));
+			});
+			awaitCalls(calls);
+			await().until(() -> this.instances.get(0)
+				.getBean(Jobs.class)
+				.statuses()
+				.stream()
+				.noneMatch((job) -> job.outcome().equals("running")));
+		}
+		assertThat(this.runs).hasSize(2).noneMatch((run) -> run.endsWith("null"));
+		assertThat(output).doesNotContain("WARN");
+	}
+
+	@Test
+	void loopOnItsOwnThreadKeepsItsDueTimeWhenTheNextExecutionBegins() {
+		CompletableFuture<Void> first = new CompletableFuture<>();
+		CompletableFuture<Void> second = new CompletableFuture<>();
+		List<Instant> times = new CopyOnWriteArrayList<>(List.of(SIX, SIX.plusMillis(1)));
+		start(scheduler("thread for each task"), (tasks, billing) -> tasks.addTriggerTask(() -> {
+			if (first.isDone()) {
+				billing.bill("next");
+				second.complete(null);
+				return;
+			}
+			billing.bill("a");
+			first.complete(null);
+			second.join();
+			billing.bill("b");
+		}, (context) -> {
+			if (times.size() == 1) {
+				first.join();
+			}
+			return times.isEmpty() ? null : times.remove(0);
+		}));
+		awaitCalls(3);
+		assertThat(this.runs).containsExactly("a " + SIX, "next " + SIX.plusMillis(1), "b " + SIX);
+	}
+
+	@Test
+	void warnsOfTwoTasksThatClaimOneDueTimeThoughTheyAreAddedLater(CapturedOutput output) {
+		ThreadPoolTaskScheduler scheduler = (ThreadPoolTaskScheduler) scheduler("pool");
+		scheduler.setPoolSize(1);
+		Billing billing = start(scheduler, (tasks, ignored) -> tasks.setScheduler(scheduler)).getBean(Billing.class);
+		for (int i = 0; i < 3; i++) {
+			this.registrar.scheduleCronTask(new CronTask(billing::invoices, DAILY));
+		}
+		awaitCalls(3);
+		assertThat(this.runs).containsExactly("invoices " + SIX);
+		assertThat(output).containsOnlyOnce("Two tasks of this instance call job 'invoices'");
+	}
+
+	@Test
+	void repeatingTaskOfTheSchedulerBeanRunsOnOneInstanceAtItsOwnPace(CapturedOutput output) {
+		for (int calls : List.of(2, 4)) {
+			TaskScheduler scheduler = scheduler("pool");
+			Billing billing = start(scheduler, (tasks, ignored) -> tasks.hasTasks()).getBean(Billing.class);
+			AtomicInteger firings = new AtomicInteger();
+			scheduler.schedule(billing::invoices, (context) -> (firings.incrementAndGet() <= 2) ? SIX : null);
+			awaitCalls(calls);
+			assertThat(this.runs).hasSize(2);
+			await().until(firings::get, (count) -> count == 3);
+		}
+		this.instances.get(1).getBean(Billing.class).invoices();
+		assertThat(this.runs).hasSize(3).containsOnly("invoices null");
+		assertThat(output).contains("Job 'invoices' is called by a task whose due times are unknown", "minHold");
+	}
+
+	@Test
+	void callThatMayBeByHandRunsWithAWarning(CapturedOutput output) {
+		SimpleAsyncTaskScheduler scheduler = (SimpleAsyncTaskScheduler) scheduler("thread for each task");
+		Billing billing = start(scheduler, (tasks, ignored) -> tasks.hasTasks()).getBean(Billing.class);
+		billing.invoices();
+		assertThat(output).doesNotContain("WARN");
+		scheduler.schedule(billing::invoices, DAILY);
+		awaitCalls(2);
+		assertThat(this.runs).hasSize(2);
+		assertThat(output).containsOnlyOnce("Job 'invoices' is called by a task whose due times are unknown");
+	}
+
+	@Test
+	void loopThatPassesItsCallsToAnExecutorGetsAWarning(CapturedOutput output) {
+		start(scheduler("pool"), (tasks, billing) -> tasks.addTriggerTask(() -> {
+			await().until(() -> !tasks.getScheduledTasks().isEmpty());
+			CompletableFuture.runAsync(() -> billing.bill("a")).join();
+		}, DAILY));
+		awaitCalls(1);
+		assertThat(output).containsOnlyOnce("Job 'billing' is called by a task whose due times are unknown");
+	}
+
+	@Test
+	void asynchronousLoopGetsAWarning(CapturedOutput output) {
+		start((beans) -> {
+			beans.registerBean(TaskScheduler.class, () -> scheduler("pool"));
+			beans.registerBean("taskExecutor", SimpleAsyncTaskExecutor.class, () -> new SimpleAsyncTaskExecutor());
+			beans.registerBean(Billing.class, () -> new Billing(this.runs));
+			beans.registerBean(AsyncLoop.class);
+		});
+		awaitCalls(1);
+		assertThat(output).containsOnlyOnce("Job 'billing' is called by a task whose due times are unknown");
+	}
+
+	@Test
+	void taskThatIsRunByHandClaimsNoDueTime() {
+		Instant[] now = { SIX.minusSeconds(3600) };
+		InstantSource clock = () -> now[0];
+		ManualScheduler scheduler = new ManualScheduler(clock);
+		start(scheduler, (tasks, billing) -> tasks.addTriggerTask(billing::invoices, DAILY));
+		ManualScheduler.Entry entry = scheduler.entries.get(0);
+		entry.task.run();
+		now[0] = SIX;
+		entry.fire();
+		entry.task.run();
+		assertThat(this.runs).containsExactly("invoices null", "invoices " + SIX, "invoices null");
+		assertThat(DueTime.current()).isEmpty();
+	}
+
+	private void awaitCalls(int count) {
+		await().pollInterval(Duration.ofMillis(10))
+			.atMost(Duration.ofMinutes(1))
+			.until(() -> this.runs.size() + this.skips.get(), (calls) -> calls == count);
+	}
+
+	private static TaskScheduler scheduler(String kind) {
+		if (kind.equals("pool")) {
+			ThreadPoolTaskScheduler pool = new ThreadPoolTaskScheduler();
+			pool.setClock(JUST_BEFORE);
+			pool.setPoolSize(4);
+			return pool;
+		}
+		SimpleAsyncTaskScheduler threads = new SimpleAsyncTaskScheduler();
+		threads.setClock(JUST_BEFORE);
+		threads.setVirtualThreads(Runtime.version().feature() >= 21);
+		return threads;
+	}
+
+	private GenericApplicationContext start(TaskScheduler scheduler,
+			BiConsumer<ScheduledTaskRegistrar, Billing> tasks) {
+		return start((beans) -> {
+			beans.registerBean(TaskScheduler.class, () -> scheduler);
+			beans.registerBean(Billing.class, () -> new Billing(this.runs));
+			beans.registerBean(SchedulingConfigurer.class, () -> (configured) -> {
+				this.registrar = configured;
+				tasks.accept(configured, beans.getBean(Billing.class));
+			});
+		});
+	}
+
+	private GenericApplicationContext start(Consumer<GenericApplicationContext> beans) {
+		GenericApplicationContext context = JobApplication.start(beans.andThen((more) -> {
+			more.registerBean(LockStore.class, () -> this.store);
+			more.registerBean(LockFailureListener.class, () -> (failure) -> this.skips.incrementAndGet());
+		}));
+		this.instances.add(context);
+		return context;
+	}
+
+	@SuppressWarnings("serial")
+	static class RecordingScheduler extends ThreadPoolTaskScheduler {
+
+		private final List<Runnable> received;
+
+		RecordingScheduler(List<Runnable> received) {
+			this.received = received;
+		}
+
+		@Override
+		public ScheduledFuture<?> schedule(Runnable task, Trigger trigger) {
+			this.received.add(task);
+			return null;
+		}
+
+	}
+
+	static class Innocent {
+
+		@Scheduled(cron = "0 0 6 * * *")
+		void clean() {
+		}
+
+	}
+
+	static class AsyncLoop {
+
+		private final Billing billing;
+
+		AsyncLoop(Billing billing) {
+			this.billing = billing;
+		}
+
+		@Async
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		void billAll() {
+			this.billing.bill("a");
+		}
+
+	}
+
+	static class Report {
+
+		@Scheduled(cron = "0 0 6 * * *")
+		@ScheduledLock(name = "report")
+		void send() {
+		}
+
+	}
+
+	@SuppressWarnings({ "deprecation", "removal" })
+	@EnableSchedulerLock(defaultLockAtMostFor = "1m", interceptMode = EnableSchedulerLock.InterceptMode.PROXY_SCHEDULER)
+	static class Migrating {
+
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		@SchedulerLock(name = "theirs")
+		void theirs() {
+		}
+
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		@SchedulerLock(name = "both")
+		@ScheduledLock(name = "both")
+		void both() {
+		}
+
+	}
+
+	static class Billing {
+
+		private final List<String> runs;
+
+		Billing(List<String> runs) {
+			this.runs = runs;
+		}
+
+		@Scheduled(cron = Scheduled.CRON_DISABLED)
+		@ScheduledLock(name = "invoices")
+		void invoices() {
+			this.runs.add("invoices " + DueTime.current().orElse(null));
+		}
+
+		@ScheduledLock(name = "billing", key = "#p0")
+		void bill(String tenant) {
+			this.runs.add(tenant + " " + DueTime.current().orElse(null));
+		}
+
+		@ScheduledLock(name = "reactive", key = "#p0")
+		Mono<Boolean> reactive(String tenant) {
+			return Mono.deferContextual((context) -> Mono
+				.just(this.runs.add(tenant + " " + context.getOrDefault(DueTime.CONTEXT_KEY, null))));
+		}
+
+	}
+
+}
