@@ -9,6 +9,7 @@ import io.distributedlock.engine.LockListener;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.event.LockEventPublisher;
+import io.distributedlock.overload.ThreadGuard;
 import io.distributedlock.store.LockStore;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -98,6 +99,17 @@ public final class DistributedLockAutoConfiguration {
 		@ConditionalOnMissingBean
 		LockEventPublisher distributedLockEventPublisher(ApplicationContext context) {
 			return new LockEventPublisher(context);
+		}
+
+		@Bean
+		ThreadGuard distributedLockThreadGuard() {
+			return new ThreadGuard();
+		}
+
+		@Bean
+		ThreadGuardLifecycle distributedLockThreadGuardLifecycle(ThreadGuard guard, ApplicationContext context,
+				DistributedLockProperties properties) {
+			return new ThreadGuardLifecycle(guard, context, properties.getWeb().isThreadGuard());
 		}
 
 		@Bean

@@ -8,6 +8,8 @@ import io.distributedlock.metrics.LockFailureMeters;
 import io.distributedlock.metrics.LockMeters;
 import io.distributedlock.metrics.LockStatistics;
 import io.distributedlock.metrics.RedlockMeters;
+import io.distributedlock.metrics.ThreadGuardMeters;
+import io.distributedlock.overload.ThreadGuard;
 import io.distributedlock.redis.redlock.RedlockLockStore;
 import io.lettuce.core.RedisClient;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -65,6 +67,12 @@ public final class LockMetricsAutoConfiguration {
 	@ConditionalOnBean(Jobs.class)
 	JobMeters distributedLockJobMeters(Jobs jobs) {
 		return new JobMeters(jobs);
+	}
+
+	@Bean
+	@ConditionalOnBean(ThreadGuard.class)
+	ThreadGuardMeters distributedLockThreadGuardMeters(ThreadGuard guard) {
+		return new ThreadGuardMeters(guard);
 	}
 
 	@Configuration(proxyBeanMethods = false)

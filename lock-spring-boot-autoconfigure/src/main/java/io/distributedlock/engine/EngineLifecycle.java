@@ -1,19 +1,24 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
 
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.WaitWatcher;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +51,11 @@ final class EngineLifecycle {
 
 	private final ReentrantLock transition = new ReentrantLock();
 
+	/**
+	 * Guarded by the transition.
+	 */
+	private final Set<Function<LockView, WaitWatcher>> watchers = new LinkedHashSet<>();
+
 	private volatile @Nullable LockEngine engine;
 
 	private volatile boolean stopped;
@@ -74,6 +84,19 @@ final class EngineLifecycle {
 
 	void setPendingWrites(PendingWrites pendingWrites) {
 		this.pendingWrites = pendingWrites;
+	}
+
+	void addWatcher(Function<LockView, WaitWatcher> factory) {
+		this.transition.lock();
+		try {
+			LockEngine running = this.engine;
+			if (this.watchers.add(factory) && running != null) {
+				running.addWatcher(factory);
+			}
+		}
+		finally {
+			this.transition.unlock();
+		}
 	}
 
 	/**
@@ -110,6 +133,7 @@ final class EngineLifecycle {
 			if (engine == null) {
 				engine = new LockEngine(this.store, this.settings, this.clock, this.threadLeases, this.transactionHooks,
 						this.pendingWrites, this.listeners, this.completions);
+				this.watchers.forEach(engine::addWatcher);
 				startStore(engine);
 				this.stopped = false;
 				this.engine = engine;

@@ -38,14 +38,17 @@ final class EngineView implements LockView {
 
 	private final ThreadLeases threadLeases;
 
+	private final Refusals refusals;
+
 	EngineView(String instance, LockStore store, LockClock clock, LocalQueues queues, LeaseWatch watch,
-			ThreadLeases threadLeases) {
+			ThreadLeases threadLeases, Refusals refusals) {
 		this.instance = instance;
 		this.store = store;
 		this.clock = clock;
 		this.queues = queues;
 		this.watch = watch;
 		this.threadLeases = threadLeases;
+		this.refusals = refusals;
 	}
 
 	@Override
@@ -143,6 +146,11 @@ final class EngineView implements LockView {
 		long now = nanoTime();
 		// A lease may have been extended beyond its time to live
 		return Collections.max(List.of(limit.minusNanos(now - lease.acquiredAt()), lease.remainingValidity(now)));
+	}
+
+	@Override
+	public boolean refuse(Waiting waiting, String reason, boolean urgent) {
+		return this.refusals.refuse((Waiter) waiting, reason, urgent);
 	}
 
 	@Override

@@ -10,6 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockStoreUnavailableException;
@@ -24,6 +25,7 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.WaitWatcher;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -68,6 +70,8 @@ final class LockEngine implements StoreListener {
 
 	private final Watchers watchers = new Watchers();
 
+	private final LockView view;
+
 	private final CallerLookup callers;
 
 	private final LastHolders lastHolders;
@@ -103,8 +107,9 @@ final class LockEngine implements StoreListener {
 		this.leases = new Leases(store, settings, this.timer, clock, this.queues, this.watch, this.backgroundReleases,
 				threadLeases, transactionHooks, pendingWrites, this.deadlines, completions, all, this.health,
 				this.warnings);
-		LockView view = new EngineView(this.ownerTokens.instance(), store, clock, this.queues, this.watch,
-				threadLeases);
+		LockView view = new EngineView(this.ownerTokens.instance(), store, clock, this.queues, this.watch, threadLeases,
+				new Refusals(settings, clock, this.queues, this.health));
+		this.view = view;
 		CallerNotes notes = new CallerNotes(view, store.notes(), this.timer);
 		this.callers = new CallerLookup(view, store, notes, settings.responseTimeout());
 		this.watchers.add(notes);
@@ -121,6 +126,10 @@ final class LockEngine implements StoreListener {
 		this.reentrancy = new Reentrancy(threadLeases, this.leases, clock);
 		this.lastHolders = new LastHolders(this.queues, this.watch, this.waits);
 		this.freeLocks = new FreeLocks(this.waits, this.deadlines, clock, completions, settings.responseTimeout());
+	}
+
+	void addWatcher(Function<LockView, WaitWatcher> factory) {
+		this.watchers.add(factory.apply(this.view));
 	}
 
 	/**

@@ -8,6 +8,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 
 import io.distributedlock.ConnectionPoolStallException;
 import io.distributedlock.InternalApi;
@@ -23,6 +24,8 @@ import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.store.FormerKeysStore;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.WaitWatcher;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.DisposableBean;
@@ -148,6 +151,16 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	@InternalApi
 	public void setPendingWrites(PendingWrites pendingWrites) {
 		this.lifecycle.setPendingWrites(pendingWrites);
+	}
+
+	/**
+	 * Add a watcher of waits, now and after each restart.
+	 * @param factory creates the watcher for one run. Adding it again has no effect
+	 * @hidden
+	 */
+	@InternalApi
+	public void addWatcher(Function<LockView, WaitWatcher> factory) {
+		this.lifecycle.addWatcher(factory);
 	}
 
 	@Override

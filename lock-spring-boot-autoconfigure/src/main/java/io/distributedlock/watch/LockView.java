@@ -116,6 +116,17 @@ public interface LockView {
 	@Nullable Duration timeUntilExpiry(Holding lease);
 
 	/**
+	 * End a wait early, as busy or, if an outage affects its lock, as unavailable. A
+	 * caller whose lock may be free keeps waiting for the reply. Any thread may call
+	 * this.
+	 * @param waiting the wait, which has queued up
+	 * @param reason the cause for the message, as a clause
+	 * @param urgent whether, during an outage, the caller may not even wait for a reply
+	 * @return whether this call has ended the wait
+	 */
+	boolean refuse(Waiting waiting, String reason, boolean urgent);
+
+	/**
 	 * End a wait with an exception. Any thread may do so.
 	 * @param waiting the wait
 	 * @param reason creates the exception from the time waited and the holder, if that is
