@@ -2,7 +2,7 @@ package io.distributedlock;
 
 /**
  * The lock was lost before its holder released it: its time ran out, or it was removed
- * from the store. Other callers may have entered.
+ * from the store. Other callers may have entered. The message gives the reason.
  *
  * @since 0.1.0
  */

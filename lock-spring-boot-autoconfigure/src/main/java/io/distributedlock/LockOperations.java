@@ -198,7 +198,7 @@ public interface LockOperations {
 	/**
 	 * Throw an exception if the current thread has lost one of the locks that it acquired
 	 * and has not released. A thread without locks has lost none. Nor does a lease count
-	 * that an earlier task of the thread has left to expire. Asks the store only if
+	 * whose task has certainly ended, such as that of an earlier web request. Asks the store only if
 	 * {@link LockLease#isHeld()} does.
 	 * @throws LockLostException if it has lost one
 	 */

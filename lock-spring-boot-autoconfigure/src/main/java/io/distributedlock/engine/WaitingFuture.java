@@ -6,6 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiFunction;
 
+import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockThreads;
 import io.distributedlock.engine.AsyncDeadlines.Deadline;
@@ -114,7 +115,7 @@ final class WaitingFuture<T> extends CompletableFuture<T> {
 		if (!isDone() && LockThreads.isCurrent()) {
 			completeExceptionally(new IllegalStateException(
 					"Thread '%s' must not block for the future of a lock, as the locks need it for replies and renewals. Use a dependent stage, such as thenAccept."
-						.formatted(Thread.currentThread().getName())));
+						.formatted(LockException.printable(Thread.currentThread().getName()))));
 		}
 	}
 

@@ -14,6 +14,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 
+import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
@@ -219,7 +220,7 @@ public final class TestLocks implements AutoCloseable {
 
 	private static String describe(Hold hold) {
 		return "'%s' (name '%s', %s, for %d ms)".formatted(hold.key(), hold.name(),
-				(hold.thread() != null) ? "thread '" + hold.thread() + "'" : "no thread", hold.held().toMillis());
+				(hold.thread() != null) ? "thread '" + LockException.printable(hold.thread()) + "'" : "no thread", hold.held().toMillis());
 	}
 
 	/**
