@@ -220,7 +220,8 @@ public final class TestLocks implements AutoCloseable {
 
 	private static String describe(Hold hold) {
 		return "'%s' (name '%s', %s, for %d ms)".formatted(hold.key(), hold.name(),
-				(hold.thread() != null) ? "thread '" + LockException.printable(hold.thread()) + "'" : "no thread", hold.held().toMillis());
+				(hold.thread() != null) ? "thread '" + LockException.printable(hold.thread()) + "'" : "no thread",
+				hold.held().toMillis());
 	}
 
 	/**

@@ -7,9 +7,11 @@ import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
 import io.distributedlock.interceptor.call.SubscriptionScope.InnerScopes;
 import io.distributedlock.internal.Warnings;
 import org.apache.commons.logging.Log;
@@ -21,13 +23,16 @@ import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 import org.springframework.transaction.reactive.TransactionContext;
+import org.springframework.transaction.reactive.TransactionSynchronization;
 
 /**
- * The reactive transactions that begin under the locks of one subscription. If the
- * subscriber cancels, their commit or rollback continues, and the locks must outlast it.
+ * The reactive transactions that begin under the locks of one subscription. They must not
+ * commit if one of the locks is lost. And if the subscriber cancels, their commit or
+ * rollback continues, so the locks must outlast it.
  * <p>
  * Spring tells nothing outside a transaction about it. But it puts each transaction into
- * the context that it gets from its subscriber, so that context records them.
+ * the context that it gets from its subscriber, and reads it from there to commit. So
+ * that context records and guards them.
  */
 final class InnerTransactions implements InnerScopes {
 
@@ -45,26 +50,36 @@ final class InnerTransactions implements InnerScopes {
 	 */
 	private final Set<TransactionContext> begun = Collections.newSetFromMap(new WeakHashMap<>(2));
 
+	private final boolean guarded;
+
 	private final Warnings warnings;
 
 	/**
-	 * The transaction around the subscription. An inner one uses its context, and
-	 * suspends it.
+	 * The context of the transaction around the subscription, if any. An inner
+	 * transaction uses the same context, and suspends the one {@link #around}.
 	 */
+	private @Nullable TransactionContext outer;
+
 	private @Nullable ReactiveTransactionLocks around;
 
-	InnerTransactions(Warnings warnings) {
+	private @Nullable TransactionSynchronization guard;
+
+	/**
+	 * Create an instance.
+	 * @param guarded whether a lost lock prevents a commit
+	 */
+	InnerTransactions(boolean guarded, Warnings warnings) {
+		this.guarded = guarded;
 		this.warnings = warnings;
 	}
 
 	@Override
-	public Context watch(Context context) {
-		TransactionContext outer = context.getOrDefault(TransactionContext.class, null);
-		ReactiveTransactionLocks locks = (outer != null) ? ReactiveTransactionLocks.find(outer) : null;
-		synchronized (this) {
-			this.around = locks;
-		}
-		return new Recording(context, (locks != null) ? outer : null);
+	public synchronized Context watch(Context context, Supplier<@Nullable LockLease> lost) {
+		TransactionContext current = context.getOrDefault(TransactionContext.class, null);
+		this.around = (current != null) ? ReactiveTransactionLocks.find(current) : null;
+		this.outer = (this.around != null) ? current : null;
+		this.guard = this.guarded ? new Guard(lost) : null;
+		return new Recording(context);
 	}
 
 	@Override
@@ -87,7 +102,19 @@ final class InnerTransactions implements InnerScopes {
 	}
 
 	private synchronized void add(TransactionContext transaction) {
-		this.begun.add(transaction);
+		if (transaction != this.outer) {
+			this.begun.add(transaction);
+		}
+	}
+
+	private synchronized void guard(TransactionContext transaction) {
+		boolean inner = transaction != this.outer || (this.around != null && this.around.isSuspended());
+		synchronized (transaction) {
+			Set<TransactionSynchronization> synchronizations = transaction.getSynchronizations();
+			if (inner && this.guard != null && synchronizations != null && transaction.isActualTransactionActive()) {
+				synchronizations.add(this.guard);
+			}
+		}
 	}
 
 	/**
@@ -95,6 +122,15 @@ final class InnerTransactions implements InnerScopes {
 	 */
 	static Mono<Long> whenFalse(BooleanSupplier state, Duration interval) {
 		return Flux.interval(interval).onBackpressureDrop().filter((tick) -> !state.getAsBoolean()).next();
+	}
+
+	private record Guard(Supplier<@Nullable LockLease> lost) implements TransactionSynchronization {
+
+		@Override
+		public Mono<Void> beforeCommit(boolean readOnly) {
+			return ReactiveTransactionLocks.refuseCommit(this.lost);
+		}
+
 	}
 
 	/**
@@ -105,35 +141,36 @@ final class InnerTransactions implements InnerScopes {
 
 		private final Context content;
 
-		private final @Nullable TransactionContext outer;
-
-		Recording(Context content, @Nullable TransactionContext outer) {
+		Recording(Context content) {
 			this.content = content;
-			this.outer = outer;
 		}
 
 		@Override
 		public Context put(Object key, Object value) {
-			if (value instanceof TransactionContext transaction && transaction != this.outer) {
+			if (value instanceof TransactionContext transaction) {
 				add(transaction);
 			}
-			return new Recording(this.content.put(key, value), this.outer);
+			return new Recording(this.content.put(key, value));
 		}
 
 		@Override
 		public Context putAll(ContextView other) {
-			return new Recording(this.content.putAll(other), this.outer);
+			return new Recording(this.content.putAll(other));
 		}
 
 		@Override
 		public Context delete(Object key) {
-			return new Recording(this.content.delete(key), this.outer);
+			return new Recording(this.content.delete(key));
 		}
 
 		@Override
 		@SuppressWarnings("TypeParameterUnusedInFormals")
 		public <T> T get(Object key) {
-			return this.content.get(key);
+			T value = this.content.get(key);
+			if (value instanceof TransactionContext transaction) {
+				guard(transaction);
+			}
+			return value;
 		}
 
 		@Override

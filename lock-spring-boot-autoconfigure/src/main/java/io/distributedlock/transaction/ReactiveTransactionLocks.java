@@ -1,6 +1,7 @@
 package io.distributedlock.transaction;
 
 import java.time.Duration;
+import java.util.function.Supplier;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
@@ -83,14 +84,22 @@ final class ReactiveTransactionLocks implements TransactionSynchronization {
 
 	@Override
 	public Mono<Void> beforeCommit(boolean readOnly) {
+		return this.guarded ? refuseCommit(this.scope::findLost) : Mono.empty();
+	}
+
+	/**
+	 * Prevent a commit if a lease is lost.
+	 * @param lost finds such a lease
+	 */
+	static Mono<Void> refuseCommit(Supplier<@Nullable LockLease> lost) {
 		return Mono.fromRunnable(() -> {
-			LockLease lost = this.guarded ? this.scope.findLost() : null;
-			if (lost != null) {
-				throw new LockLostException(lost.key(),
+			LockLease lease = lost.get();
+			if (lease != null) {
+				throw new LockLostException(lease.key(),
 						"The transaction was rolled back instead of committed. "
 								+ "Lock '%s' is not held any more, but the transaction needs it until the commit."
-									.formatted(lost.key())
-								+ ThreadBoundLease.explainLoss(lost));
+									.formatted(lease.key())
+								+ ThreadBoundLease.explainLoss(lease));
 			}
 		});
 	}

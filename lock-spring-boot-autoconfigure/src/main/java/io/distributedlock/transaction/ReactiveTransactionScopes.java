@@ -48,7 +48,8 @@ public final class ReactiveTransactionScopes implements LockScopes {
 	}
 
 	/**
-	 * Set whether a transaction is rolled back if it has lost a lock that it keeps.
+	 * Set whether a transaction is rolled back if it has lost a lock that it keeps, or
+	 * one around it.
 	 * @param commitGuard whether to roll back, by default true
 	 */
 	public void setCommitGuard(boolean commitGuard) {
@@ -79,7 +80,7 @@ public final class ReactiveTransactionScopes implements LockScopes {
 
 	@Override
 	public InnerScopes watchInnerScopes() {
-		return new InnerTransactions(this.warnings);
+		return new InnerTransactions(this.commitGuard, this.warnings);
 	}
 
 	/**

@@ -6,6 +6,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockLease;
+import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
@@ -36,6 +37,7 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
 import org.springframework.transaction.reactive.TransactionalOperator;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 /**
@@ -151,6 +153,29 @@ class ReactiveTransactionEndTests {
 			.contextWrite(Context.of("a", 1, "b", 2))
 			.blockLast()).isEqualTo("1,false");
 		assertThat(isHeld()).isFalse();
+	}
+
+	@Test
+	void lossOfTheLockAroundATransactionPreventsItsCommit() {
+		this.manager.reply.tryEmitEmpty();
+		Mono<Void> lose = Mono.fromCompletionStage(() -> this.context.getBean(LockTemplate.class).forceRelease("stock"))
+			.then(Mono.fromRunnable(() -> awaitHeld(false)));
+		List<Integer> ends = new CopyOnWriteArrayList<>();
+		Mono<Void> body = register(new TransactionSynchronization() {
+
+			@Override
+			public Mono<Void> afterCompletion(int status) {
+				return Mono.fromRunnable(() -> ends.add(status));
+			}
+
+		}).then(lose);
+		for (Mono<Void> call : List.of(this.stock.sell(body),
+				this.stock.locked(this.transaction.transactional(body.flux())).then())) {
+			assertThatExceptionOfType(LockLostException.class).isThrownBy(call::block)
+				.withMessageContainingAll("rolled back", "released by force");
+		}
+		assertThat(ends).containsExactly(TransactionSynchronization.STATUS_ROLLED_BACK,
+				TransactionSynchronization.STATUS_ROLLED_BACK);
 	}
 
 	private void assertHeldUntilTheReply(Disposable cancellation) {

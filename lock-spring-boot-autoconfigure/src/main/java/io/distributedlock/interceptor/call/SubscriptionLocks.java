@@ -347,7 +347,17 @@ final class SubscriptionLocks {
 	 */
 	Context addTo(Context context) {
 		Context locked = context.put(CONTEXT_KEY, byKey(this.outer));
-		return (this.innerScopes != null) ? this.innerScopes.watch(locked) : locked;
+		return (this.innerScopes != null) ? this.innerScopes.watch(locked, this::findLost) : locked;
+	}
+
+	private @Nullable LockLease findLost() {
+		for (ReactiveHold hold : heldNow()) {
+			LockLease lease = hold.root().lease();
+			if (!lease.isHeld() && !hold.isLeft()) {
+				return lease;
+			}
+		}
+		return null;
 	}
 
 	private Map<String, ReactiveHold> byKey(Map<String, ReactiveHold> others) {

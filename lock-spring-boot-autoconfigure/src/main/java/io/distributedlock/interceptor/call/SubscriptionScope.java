@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
@@ -120,9 +121,10 @@ public abstract class SubscriptionScope {
 		/**
 		 * Prepare the context of the locked code.
 		 * @param context its context
+		 * @param lost finds a lease that the subscription has lost
 		 * @return a context with the same content, in which scopes are noticed
 		 */
-		Context watch(Context context);
+		Context watch(Context context, Supplier<@Nullable LockLease> lost);
 
 		/**
 		 * Return the end of the scopes that are still open.
