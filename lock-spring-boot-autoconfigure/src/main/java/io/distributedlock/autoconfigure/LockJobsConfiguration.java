@@ -52,8 +52,27 @@ class LockJobsConfiguration {
 	 */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static ApplicationListener<ContextRefreshedEvent> distributedLockSchedulingListener(Jobs jobs) {
-		return (event) -> jobs.tasksScheduled();
+	static SchedulingListener distributedLockSchedulingListener(Jobs jobs) {
+		return new SchedulingListener(jobs);
+	}
+
+	/**
+	 * A lambda has no event type, so Spring would offer it every event of the
+	 * application.
+	 */
+	static class SchedulingListener implements ApplicationListener<ContextRefreshedEvent> {
+
+		private final Jobs jobs;
+
+		SchedulingListener(Jobs jobs) {
+			this.jobs = jobs;
+		}
+
+		@Override
+		public void onApplicationEvent(ContextRefreshedEvent event) {
+			this.jobs.tasksScheduled();
+		}
+
 	}
 
 }

@@ -27,8 +27,6 @@ import io.distributedlock.OnStoreFailure;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.Warnings;
-import io.distributedlock.job.Firing.Kind;
-import io.distributedlock.job.Firing.Task;
 import io.distributedlock.job.KeyHistory.Report;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LockStore;
@@ -66,11 +64,6 @@ public final class Jobs implements AopInfrastructureBean {
 
 	private final PlannedTasks tasks = new PlannedTasks();
 
-	/**
-	 * Stands for all tasks of this instance whose schedules are unknown.
-	 */
-	private final Task unknownTask = new Task(Kind.REPEATED, 0, 0);
-
 	private final Map<String, KnownJob> byName = new ConcurrentSkipListMap<>();
 
 	private final List<Consumer<String>> nameListeners = new CopyOnWriteArrayList<>();
@@ -78,6 +71,8 @@ public final class Jobs implements AopInfrastructureBean {
 	private final List<BiConsumer<LockLease, Throwable>> failureListeners = new CopyOnWriteArrayList<>();
 
 	private final Warnings warnings = new Warnings(MAX_WARNINGS);
+
+	private final UnknownSchedules unknownSchedules = new UnknownSchedules(this.warnings);
 
 	private final LockWarnings definitions = new LockWarnings();
 
@@ -198,40 +193,14 @@ public final class Jobs implements AopInfrastructureBean {
 			firing.attempts().markIncomplete();
 			return null;
 		}
-		JobRun run = new JobRun(this, store, job, spec, classify(firing, job, spec), onStoreFailure);
+		JobRun run = new JobRun(this, store, job, spec, this.unknownSchedules.resolve(firing, job, spec),
+				onStoreFailure);
 		if (run.history().called(firing) && this.warnings.isFirst("tasks " + spec.name())) {
 			logger.warn(("Two tasks of this instance call job '%s' for the same due time, so one of them is skipped. "
 					+ "If each has its own work, such as a tenant, set the key of its @ScheduledLock.")
 				.formatted(LockException.printable(spec.key())));
 		}
 		return run;
-	}
-
-	/**
-	 * Decide what a call without a known due time counts as.
-	 */
-	private Firing classify(Firing firing, Job job, LockSpec spec) {
-		Kind kind = firing.kind();
-		if (kind != Kind.UNKNOWN && kind != Kind.REPEATED && kind != Kind.UNCERTAIN) {
-			return firing;
-		}
-		if (job.hasSchedule() && kind == Kind.UNKNOWN) {
-			if (this.warnings.isFirst("scheduler " + spec.name())) {
-				logger.warn(("The due times of job '%s' are unknown, so an instance that fires late may repeat a run. "
-						+ "Give each SchedulingConfigurer that sets a scheduler an @Order, and declare the job in an auto-configured context.")
-					.formatted(spec.name()));
-			}
-			return firing;
-		}
-		// With its own schedule or minHold, a job does not depend on the caller's task
-		boolean independent = job.hasSchedule() || spec.minHold() != null;
-		if (!independent && this.warnings.isFirst("scheduler " + spec.name())) {
-			logger.warn(("Job '%s' is called by a task whose due times are unknown, so several instances may run it "
-					+ "for one due time. Call it on the thread of a @Scheduled method, or of a task that a "
-					+ "SchedulingConfigurer adds to the registrar. With any other scheduler, set its minHold.")
-				.formatted(spec.name()));
-		}
-		return firing.as((independent || kind == Kind.UNCERTAIN) ? new Task(Kind.BY_HAND, 0, 0, 0) : this.unknownTask);
 	}
 
 	/**

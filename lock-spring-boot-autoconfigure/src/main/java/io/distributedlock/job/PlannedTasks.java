@@ -71,10 +71,11 @@ final class PlannedTasks {
 			return task.wrapped();
 		}
 		Set<PlannedTask> alike = this.untouched.computeIfAbsent(code.entry(), (entry) -> ConcurrentHashMap.newKeySet());
-		alike.removeIf(PlannedTask::hasEnded);
+		// Even a task that has ended counts, as its last execution may be in progress
 		if (this.hasJobsInCode && (!alike.isEmpty() || !code.isKnown())) {
 			return task.wrapped();
 		}
+		alike.removeIf(PlannedTask::hasEnded);
 		// A one-time task in code looks like a call by hand anyway
 		if (task.repeats() || method != null) {
 			alike.add(task);

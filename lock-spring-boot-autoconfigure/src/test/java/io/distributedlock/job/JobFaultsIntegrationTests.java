@@ -76,6 +76,27 @@ class JobFaultsIntegrationTests {
 	}
 
 	@Test
+	void dueTimeAtWhichRedisIsDownRunsWhenItIsBack() {
+		AtomicInteger runs = new AtomicInteger();
+		try (RedisServerProcess redis = RedisServerProcess.start();
+				GenericApplicationContext context = start(runs::incrementAndGet, "spring.data.redis.url=" + redis.uri(),
+						"distributed-lock.response-timeout=1s")) {
+			ManualScheduler scheduler = context.getBean(ManualScheduler.class);
+			redis.kill();
+			assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> scheduler.fire("job"));
+			redis.restart();
+			await().atMost(Duration.ofMinutes(2)).ignoreException(LockStoreException.class).until(() -> {
+				scheduler.entries.stream()
+					.skip(1)
+					.filter((retry) -> retry.due != null)
+					.forEach(ManualScheduler.Entry::fire);
+				return runs.get() > 0;
+			});
+			assertThat(runs).hasValue(1);
+		}
+	}
+
+	@Test
 	void recordWaitsForRequiredReplicas() {
 		try (ReplicatedRedis redis = ReplicatedRedis.start();
 				GenericApplicationContext context = start(LockLease::ensureCurrent,

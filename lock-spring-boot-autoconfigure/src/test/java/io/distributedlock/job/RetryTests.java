@@ -11,10 +11,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 
 import io.distributedlock.LockFailureListener;
-import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.LockStoreException;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.memory.MemoryLockStore;
@@ -99,7 +98,7 @@ class RetryTests {
 		ManualScheduler scheduler = start();
 		this.now = SIX;
 		this.body = (name) -> this.down = true;
-		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> scheduler.fire("loop"));
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> scheduler.fire("loop"));
 		this.body = (name) -> assertThat(DueTime.current()).contains(SIX);
 		this.forgetful = true;
 		this.down = false;
@@ -113,7 +112,7 @@ class RetryTests {
 		ManualScheduler second = start();
 		this.now = SIX;
 		this.losesReplyToWrite = true;
-		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> first.fire("daily"));
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> first.fire("daily"));
 		this.losesReplyToWrite = false;
 		second.fire("daily");
 		assertThat(this.runs).isEmpty();
@@ -164,7 +163,7 @@ class RetryTests {
 		ManualScheduler scheduler = start();
 		this.now = SIX;
 		this.body = (name) -> {
-			throw new LockStoreUnavailableException("Another lock of the job's body", null);
+			throw new LockStoreException("Another lock of the job's body", null);
 		};
 		catchThrowable(() -> scheduler.fire("hourly"));
 		this.down = true;
@@ -181,7 +180,7 @@ class RetryTests {
 		ManualScheduler scheduler = start(properties);
 		this.now = SIX;
 		this.down = true;
-		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> scheduler.fire(task));
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> scheduler.fire(task));
 		this.down = false;
 		return scheduler;
 	}
@@ -214,8 +213,7 @@ class RetryTests {
 				this.runs.add(name);
 				this.body.accept(name);
 			}));
-		}, Stream.concat(Stream.of(properties), Stream.of("distributed-lock.response-timeout=30ms"))
-			.toArray(String[]::new)));
+		}, properties));
 		return scheduler;
 	}
 
@@ -240,7 +238,7 @@ class RetryTests {
 	}
 
 	private static CompletableFuture<?> unavailable() {
-		return CompletableFuture.failedFuture(new LockStoreUnavailableException("Down on purpose", null));
+		return CompletableFuture.failedFuture(new LockStoreException("Down on purpose", null));
 	}
 
 	static class Loops {

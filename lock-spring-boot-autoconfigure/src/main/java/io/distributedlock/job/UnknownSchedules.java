@@ -1,0 +1,59 @@
+package io.distributedlock.job;
+
+import io.distributedlock.LockSpec;
+import io.distributedlock.internal.Warnings;
+import io.distributedlock.job.Firing.Kind;
+import io.distributedlock.job.Firing.Task;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+/**
+ * Decides what a call counts as if a scheduler may have made it, but its due time is
+ * unknown. A call is skipped only if a scheduler has certainly made it. In doubt, it runs
+ * with a warning.
+ */
+final class UnknownSchedules {
+
+	// Applications have set the level of this logger
+	private static final Log logger = LogFactory.getLog(Jobs.class);
+
+	private static final Task BY_HAND = new Task(Kind.BY_HAND, 0, 0, 0);
+
+	/**
+	 * Stands for all tasks of this instance whose schedules are unknown.
+	 */
+	private final Task repeating = new Task(Kind.REPEATED, 0, 0);
+
+	private final Warnings warnings;
+
+	UnknownSchedules(Warnings warnings) {
+		this.warnings = warnings;
+	}
+
+	Firing resolve(Firing firing, Job job, LockSpec spec) {
+		Kind kind = firing.kind();
+		if (kind != Kind.UNKNOWN && kind != Kind.REPEATED && kind != Kind.UNCERTAIN) {
+			return firing;
+		}
+		if (job.hasSchedule() && kind == Kind.UNKNOWN) {
+			if (this.warnings.isFirst("scheduler " + spec.name())) {
+				logger.warn(("The due times of job '%s' are unknown, so an instance that fires late may repeat a run. "
+						+ "Give each SchedulingConfigurer that sets a scheduler an @Order, and declare the job in an auto-configured context.")
+					.formatted(spec.name()));
+			}
+			return firing;
+		}
+		// With its own schedule or minHold, a job does not depend on the caller's task
+		if (job.hasSchedule() || spec.minHold() != null) {
+			return firing.as(BY_HAND);
+		}
+		if (this.warnings.isFirst("scheduler " + spec.name())) {
+			logger.warn(("Job '%s' is called by a task whose due times are unknown, so several instances may run it "
+					+ "for one due time. Call it on the thread of a @Scheduled method, or of a task that a "
+					+ "SchedulingConfigurer adds to the registrar. With any other scheduler, set its minHold.")
+				.formatted(spec.name()));
+		}
+		return firing.as((kind == Kind.UNCERTAIN) ? BY_HAND : this.repeating);
+	}
+
+}
