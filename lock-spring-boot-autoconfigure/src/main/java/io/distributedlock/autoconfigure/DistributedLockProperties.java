@@ -390,15 +390,20 @@ public class DistributedLockProperties {
 		private boolean poolGuard = true;
 
 		/**
-		 * Whether a thread that gets a lock reloads its managed JPA entities that have no
-		 * changes.
+		 * Whether a JPA entity from before a lock is reloaded when the locked call names
+		 * it or its code reads it again.
 		 */
 		private boolean reloadEntities = true;
 
 		/**
-		 * Number of queries that all locks together may spend on reloading one
-		 * persistence context. Small contexts, and the entities in a lock's key or
-		 * arguments, are always reloaded.
+		 * Whether a transaction fails if locked code changes a JPA entity from before the
+		 * lock, and the write would undo another writer's change. Needs
+		 * "reload-entities".
+		 */
+		private boolean lostUpdateGuard = true;
+
+		/**
+		 * Has no effect.
 		 */
 		private int reloadLimit = 500;
 
@@ -456,6 +461,21 @@ public class DistributedLockProperties {
 			this.reloadEntities = reloadEntities;
 		}
 
+		public boolean isLostUpdateGuard() {
+			return this.lostUpdateGuard;
+		}
+
+		public void setLostUpdateGuard(boolean lostUpdateGuard) {
+			this.lostUpdateGuard = lostUpdateGuard;
+		}
+
+		/**
+		 * Return a limit that has no effect.
+		 * @return the limit
+		 * @deprecated locks reload only what their code reads
+		 */
+		@Deprecated(since = "0.1.0")
+		@DeprecatedConfigurationProperty(reason = "Locks reload only what their code reads.", since = "0.1.0")
 		public int getReloadLimit() {
 			return this.reloadLimit;
 		}

@@ -47,11 +47,10 @@ class LockTransactionConfiguration {
 	static ThreadTransactions distributedLockThreadTransactions(OwnTransactions ownTransactions,
 			Environment environment, BeanFactory beans) {
 		DistributedLockProperties.Transaction properties = properties(environment);
-		PropertyCheck.range("transaction.reload-limit", properties.getReloadLimit(), 0, Integer.MAX_VALUE);
 		@SuppressWarnings("deprecation")
 		boolean ownPersistenceContext = properties.isOwnPersistenceContext();
 		return new ThreadTransactions(ownTransactions, new StaleReadSettings(properties.isReloadEntities(),
-				properties.getReloadLimit(), properties.getStaleReads() == StaleReads.FAIL, ownPersistenceContext),
+				properties.isLostUpdateGuard(), properties.getStaleReads() == StaleReads.FAIL, ownPersistenceContext),
 				beans);
 	}
 

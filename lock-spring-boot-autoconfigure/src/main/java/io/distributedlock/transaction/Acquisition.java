@@ -7,8 +7,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.RandomAccess;
-import java.util.function.Predicate;
-import java.util.stream.Collectors;
 
 import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
@@ -33,43 +31,26 @@ record Acquisition(Collection<LockSpec> specs, @Nullable MethodInvocation call) 
 	 * them.
 	 */
 	List<Object> arguments() {
-		if (this.call == null) {
-			return List.of();
-		}
-		List<Object> arguments = new ArrayList<>();
-		for (Object argument : this.call.getArguments()) {
-			Object value = (argument instanceof Object[] array) ? Arrays.asList(array)
-					: ObjectUtils.unwrapOptional(argument);
-			// Other collections may load their elements lazily
-			if (value instanceof Collection<?> elements
-					&& (value instanceof RandomAccess || value instanceof HashSet<?>)) {
-				elements.stream().limit(MAX_ELEMENTS).filter(Objects::nonNull).forEach(arguments::add);
-			}
-			else if (value != null) {
-				arguments.add(value);
-			}
-		}
-		return arguments;
+		return (this.call != null) ? unpack(Arrays.asList(this.call.getArguments())) : List.of();
 	}
 
 	/**
-	 * Return a test of whether a text is a whole word in one of the keys.
+	 * Return objects, with the first elements of containers in place of them.
 	 */
-	Predicate<String> wordsOfKeys() {
-		String keys = this.specs.stream()
-			.map((spec) -> spec.key().replace("\\", ""))
-			.collect(Collectors.joining("\n", "\n", "\n"));
-		return (text) -> !text.isEmpty() && hasWord(keys, text);
-	}
-
-	private static boolean hasWord(String keys, String word) {
-		for (int i = keys.indexOf(word, 1); i > 0 && i + word.length() < keys.length(); i = keys.indexOf(word, i + 1)) {
-			if (!Character.isLetterOrDigit(keys.charAt(i - 1))
-					&& !Character.isLetterOrDigit(keys.charAt(i + word.length()))) {
-				return true;
+	static List<Object> unpack(List<? extends @Nullable Object> objects) {
+		List<Object> unpacked = new ArrayList<>();
+		for (Object each : objects) {
+			Object value = (each instanceof Object[] array) ? Arrays.asList(array) : ObjectUtils.unwrapOptional(each);
+			// Other collections may load their elements lazily
+			if (value instanceof Collection<?> elements
+					&& (value instanceof RandomAccess || value instanceof HashSet<?>)) {
+				elements.stream().limit(MAX_ELEMENTS).filter(Objects::nonNull).forEach(unpacked::add);
+			}
+			else if (value != null) {
+				unpacked.add(value);
 			}
 		}
-		return false;
+		return unpacked;
 	}
 
 	LockSpec first() {

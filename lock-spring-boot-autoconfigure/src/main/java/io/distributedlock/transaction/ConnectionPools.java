@@ -13,6 +13,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import io.distributedlock.LockLease;
 import io.distributedlock.pool.ConnectionPool;
 import io.distributedlock.pool.HeldConnection;
+import io.distributedlock.transaction.hibernate.HibernateContext;
 import jakarta.persistence.EntityManager;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -82,6 +83,10 @@ final class ConnectionPools {
 			logger.debug("The pool of a data source is not known", ex);
 			return null;
 		}
+	}
+
+	boolean isWatched(DataSource source) {
+		return this.bySource.containsKey(source);
 	}
 
 	/**

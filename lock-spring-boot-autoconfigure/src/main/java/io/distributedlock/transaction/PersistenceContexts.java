@@ -1,23 +1,30 @@
 package io.distributedlock.transaction;
 
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-import io.distributedlock.LockLease;
-import io.distributedlock.LockSpec;
+import javax.sql.DataSource;
+
+import io.distributedlock.LockedSection;
+import io.distributedlock.transaction.hibernate.HibernateContext;
 import jakarta.persistence.EntityManager;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.dao.DataRetrievalFailureException;
+import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
+import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
@@ -33,12 +40,6 @@ final class PersistenceContexts {
 	private static final String REMEDY = "Read entities only inside the lock: set 'spring.jpa.open-in-view' to false, "
 			+ "and put @Transactional on the locked method and not on its callers.";
 
-	/**
-	 * The key that the thread is acquiring while it holds no lock. Once it has the lease,
-	 * that can no longer be told.
-	 */
-	private final ThreadLocal<@Nullable String> outermostKey = new ThreadLocal<>();
-
 	private final StaleReadSettings settings;
 
 	private final StaleReadReports reports;
@@ -51,25 +52,38 @@ final class PersistenceContexts {
 		this.arguments = new EntityArguments(beans);
 	}
 
-	void beforeAcquire(LockSpec spec, boolean transactional) {
-		if (LockLease.current().isEmpty()) {
-			this.outermostKey.set(spec.key());
-			if (HIBERNATE_PRESENT && !transactional && this.settings.reloadEntities()) {
-				ofHibernate().forEach(HibernateContext::returnConnectionOfEarlierLock);
-			}
+	/**
+	 * Prepare a thread without a transaction to wait for its first lock.
+	 * @param guarded whether the pool guard takes back the idle connections of a data
+	 * source when they are needed
+	 */
+	void beforeWait(Predicate<DataSource> guarded) {
+		if (HIBERNATE_PRESENT && this.settings.reloadEntities()) {
+			ofHibernate().forEach((context, source) -> {
+				// The next connection of a router may lead to another database
+				if (source == null || !(guarded.test(source) || isRouter(source))) {
+					context.returnConnectionOfEarlierLock();
+				}
+			});
+		}
+	}
+
+	private static boolean isRouter(@Nullable DataSource source) {
+		try {
+			return source != null && source.isWrapperFor(AbstractRoutingDataSource.class);
+		}
+		catch (SQLException ex) {
+			return false;
 		}
 	}
 
 	/**
-	 * Reload the entities of a thread that has just got locks, and report those that stay
-	 * old.
-	 * @param transaction the locks of the thread's transaction, if it has one
+	 * Report the entities of a thread that has just got locks, if they cannot be
+	 * refreshed.
+	 * @param independent whether the call suspends the contexts of its caller
 	 */
-	void afterAcquire(Acquisition acquisition, @Nullable TransactionLocks transaction) {
-		String outermost = this.outermostKey.get();
-		this.outermostKey.set(null);
-		List<EntityManager> entityManagers = (transaction != null && transaction.isInIndependentCall()) ? List.of()
-				: entityManagers();
+	void afterAcquire(Acquisition acquisition, boolean independent) {
+		List<EntityManager> entityManagers = independent ? List.of() : entityManagers();
 		for (Object argument : acquisition.arguments()) {
 			Class<?> type = this.arguments.detachedType(argument, entityManagers);
 			if (type != null) {
@@ -81,14 +95,11 @@ final class PersistenceContexts {
 			}
 		}
 		for (EntityManager entityManager : entityManagers) {
-			boolean underOtherLock = (transaction != null && transaction.areKept())
-					|| acquisition.specs().stream().noneMatch((spec) -> spec.key().equals(outermost));
-			reload(entityManager, acquisition, underOtherLock)
-				.forEach((problem) -> this.reports.report(acquisition, problem));
+			problemsOf(entityManager).forEach((problem) -> this.reports.report(acquisition, problem));
 		}
 	}
 
-	private Collection<String> reload(EntityManager entityManager, Acquisition acquisition, boolean underOtherLock) {
+	private List<String> problemsOf(EntityManager entityManager) {
 		HibernateContext context = HIBERNATE_PRESENT ? HibernateContext.of(entityManager) : null;
 		if (context == null) {
 			return List
@@ -102,17 +113,51 @@ final class PersistenceContexts {
 					.formatted(type, REMEDY))
 				.toList();
 		}
+		return List.of();
+	}
+
+	/**
+	 * Return whether the thread's transaction belongs to Hibernate, and its writes to
+	 * entities are checked against the latest data.
+	 */
+	boolean guardsTransaction() {
+		return this.settings.reloadEntities() && this.settings.guardUpdates() && !this.settings.refuse()
+				&& ofHibernate().keySet().stream().anyMatch(HibernateContext::isInTransaction);
+	}
+
+	/**
+	 * Let the contexts of the thread watch the code of a call.
+	 * @param snapshot whether the thread reads from a snapshot
+	 * @return what to run at the end of the code, or null
+	 */
+	@Nullable Runnable beginLockedCode(Acquisition acquisition, boolean acquired, boolean underOtherLock,
+			BooleanSupplier snapshot) {
+		Map<HibernateContext, @Nullable DataSource> contexts = ofHibernate();
+		if (contexts.isEmpty() || !this.settings.reloadEntities()) {
+			return null;
+		}
+		AcquiredCall call = new AcquiredCall(acquisition, LockedSection.current(), acquired, underOtherLock,
+				snapshot.getAsBoolean(), this.settings.guardUpdates(), this.reports);
+		List<Runnable> ends = new ArrayList<>();
 		try {
-			return context.reload(acquisition, underOtherLock, this.settings.reloadLimit());
+			contexts.forEach((context, source) -> {
+				Runnable end = context.beginLockedCode(call, isRouter(source));
+				if (end != null) {
+					ends.add(end);
+				}
+			});
 		}
 		catch (RuntimeException | LinkageError ex) {
-			throw new DataRetrievalFailureException(
-					("Lock %s was released unused, as the entities that its caller has read could not be reloaded: %s. "
-							+ "If the database is not the cause, read them only inside the lock, or set "
-							+ "'distributed-lock.transaction.reload-entities' to false.")
-						.formatted(acquisition.describe(), ex),
-					ex);
+			ends.forEach(Runnable::run);
+			throw (ex instanceof IllegalTransactionStateException refusal) ? refusal
+					: new DataRetrievalFailureException(
+							("Lock %s was released unused, as the entities that its call names could not be reloaded: %s. "
+									+ "If the database is not the cause, read them only inside the lock, or set "
+									+ "'distributed-lock.transaction.reload-entities' to false.")
+								.formatted(acquisition.describe(), ex),
+							ex);
 		}
+		return ends.isEmpty() ? null : () -> ends.forEach(Runnable::run);
 	}
 
 	private static List<EntityManager> entityManagers() {
@@ -142,7 +187,8 @@ final class PersistenceContexts {
 	 * contexts, or an empty text.
 	 */
 	String describeEntities() {
-		return ofHibernate().stream()
+		return ofHibernate().keySet()
+			.stream()
 			.flatMap((context) -> context.entityTypes().stream())
 			.findFirst()
 			.map(" The caller has read entities such as %s."::formatted)
@@ -153,12 +199,28 @@ final class PersistenceContexts {
 	 * Return the connections that Hibernate holds for the persistence contexts.
 	 */
 	List<Connection> connections() {
-		return ofHibernate().stream().flatMap((context) -> Stream.ofNullable(context.connection())).toList();
+		return ofHibernate().keySet().stream().flatMap((context) -> Stream.ofNullable(context.connection())).toList();
 	}
 
-	private static List<HibernateContext> ofHibernate() {
-		return (HIBERNATE_PRESENT && !TransactionSynchronizationManager.getResourceMap().isEmpty())
-				? entityManagers().stream().map(HibernateContext::of).filter(Objects::nonNull).toList() : List.of();
+	/**
+	 * Return the contexts of Hibernate, each with its data source if that is known.
+	 */
+	private static Map<HibernateContext, @Nullable DataSource> ofHibernate() {
+		Map<HibernateContext, @Nullable DataSource> contexts = new LinkedHashMap<>();
+		if (!HIBERNATE_PRESENT) {
+			return contexts;
+		}
+		TransactionSynchronizationManager.getResourceMap().forEach((key, resource) -> {
+			EntityManager entityManager = (resource instanceof EntityManagerHolder holder) ? entityManager(holder)
+					: null;
+			HibernateContext context = (entityManager != null && entityManager.isOpen())
+					? HibernateContext.of(entityManager) : null;
+			if (context != null) {
+				contexts.put(context,
+						(key instanceof EntityManagerFactoryInfo factory) ? factory.getDataSource() : null);
+			}
+		});
+		return contexts;
 	}
 
 	/**

@@ -39,7 +39,7 @@ final class StaleReadCheck {
 	private static final String TRANSACTION_REMEDY = "Begin the transaction inside the lock, with @Transactional on the "
 			+ "locked method and not on its callers, or give the locked method a transaction of its own (REQUIRES_NEW).";
 
-	private static final String SNAPSHOT = "the caller has a transaction in which each read returns the data as of the "
+	static final String SNAPSHOT = "the caller has a transaction in which each read returns the data as of the "
 			+ "first read, without the changes of the last holder. " + TRANSACTION_REMEDY;
 
 	private final @Nullable Snapshots snapshots = JDBC_PRESENT ? new Snapshots() : null;
@@ -86,16 +86,13 @@ final class StaleReadCheck {
 
 	private @Nullable String findProblem(boolean transactional) {
 		Map<Object, Object> resources = TransactionSynchronizationManager.getResourceMap();
-		if (resources.isEmpty()) {
-			// Only a connection or session of the thread can hold old data
-			return null;
-		}
-		if (!transactional && this.contexts != null && hasSnapshot(this.contexts.connections())) {
+		if (!transactional && hasSnapshot(false)) {
 			return "the caller has a persistence context whose connection has no auto-commit, and each read returns the "
 					+ "data as of the first read, without the changes of the last holder. "
 					+ "Set 'spring.jpa.open-in-view' to false.";
 		}
-		if (transactional && this.snapshots != null && this.snapshots.mayBeOld(resources)) {
+		// Hibernate's context warns only if the locked code reads from the snapshot
+		if (transactional && hasSnapshot(true) && (this.contexts == null || !this.contexts.guardsTransaction())) {
 			return SNAPSHOT + ((this.contexts != null) ? this.contexts.describeEntities() : "");
 		}
 		if (transactional && MYBATIS_PRESENT && MyBatisSessions.keepResults(resources)) {
@@ -103,6 +100,17 @@ final class StaleReadCheck {
 					+ "without the changes of the last holder. " + TRANSACTION_REMEDY;
 		}
 		return null;
+	}
+
+	/**
+	 * Return whether the current thread reads from a snapshot that may have begun
+	 * already.
+	 * @param transactional whether it is in a transaction
+	 */
+	boolean hasSnapshot(boolean transactional) {
+		return transactional
+				? this.snapshots != null && this.snapshots.mayBeOld(TransactionSynchronizationManager.getResourceMap())
+				: this.contexts != null && hasSnapshot(this.contexts.connections());
 	}
 
 	private static boolean isSnapshot(Connection connection) {

@@ -11,8 +11,8 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Lets a native image swap the elements of Hibernate's collections, and read the
- * isolation level of R2DBC.
+ * Lets a native image watch Hibernate's sessions, swap the elements of its collections,
+ * and read the isolation level of R2DBC.
  */
 class StaleReadRuntimeHints implements RuntimeHintsRegistrar {
 
@@ -26,8 +26,8 @@ class StaleReadRuntimeHints implements RuntimeHintsRegistrar {
 						hints.reflection()::registerField);
 			}
 		}
-		for (String name : List.of("org.springframework.r2dbc.connection.ConnectionHolder",
-				"io.r2dbc.spi.Connection")) {
+		for (String name : List.of("org.springframework.r2dbc.connection.ConnectionHolder", "io.r2dbc.spi.Connection",
+				"org.hibernate.event.spi.AbstractEvent")) {
 			hints.reflection().registerTypeIfPresent(classLoader, name, MemberCategory.INVOKE_PUBLIC_METHODS);
 		}
 	}

@@ -5,9 +5,10 @@ import io.distributedlock.InternalApi;
 /**
  * What a lock does about data that its thread has read before.
  *
- * @param reloadEntities whether to reload the managed entities that have no changes
- * @param reloadLimit how many queries may reload the entities of one persistence context,
- * beyond the few that each lock may send
+ * @param reloadEntities whether to refresh the entities that a call names or its code
+ * reads again
+ * @param guardUpdates whether locked code fails if its change to another entity would
+ * undo that of another writer. Needs {@code reloadEntities}
  * @param refuse whether to refuse a lock, instead of logging a warning, if old data
  * remains
  * @param ownPersistenceContext whether a method that is called outside a transaction
@@ -16,12 +17,6 @@ import io.distributedlock.InternalApi;
  * @hidden
  */
 @InternalApi
-public record StaleReadSettings(boolean reloadEntities, int reloadLimit, boolean refuse,
+public record StaleReadSettings(boolean reloadEntities, boolean guardUpdates, boolean refuse,
 		boolean ownPersistenceContext) {
-
-	/**
-	 * The default of {@link #reloadLimit()}.
-	 */
-	public static final int DEFAULT_RELOAD_LIMIT = 500;
-
 }

@@ -6,6 +6,7 @@ import java.util.stream.Stream;
 import io.distributedlock.ConnectionPoolStallException;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
@@ -31,7 +32,8 @@ import org.springframework.util.ClassUtils;
  * <li>{@link #aroundLock} separates a locked method from the transaction or persistence
  * context of its caller, if the method has its own.
  * <li>{@link #beforeAcquire} checks whether the thread may use stale data under the lock.
- * <li>{@link #afterAcquire} reloads the entities that the thread has read before.
+ * <li>{@link #beginLockedCode} keeps the locked code from using entities as they were
+ * before the lock.
  * <li>{@link #postponeRelease} keeps the lock until the transaction has completed.
  * </ol>
  * The first step applies to annotated methods only. For subscriptions, see
@@ -77,8 +79,8 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	 */
 	public ThreadTransactions(OwnTransactions ownTransactions, boolean ownPersistenceContext,
 			boolean refuseStaleReads) {
-		this(ownTransactions, new StaleReadSettings(true, StaleReadSettings.DEFAULT_RELOAD_LIMIT, refuseStaleReads,
-				ownPersistenceContext), new StaticListableBeanFactory());
+		this(ownTransactions, new StaleReadSettings(true, true, refuseStaleReads, ownPersistenceContext),
+				new StaticListableBeanFactory());
 	}
 
 	/**
@@ -144,8 +146,12 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	@Override
 	public void beforeAcquire(LockSpec spec) {
-		if (this.contexts != null) {
-			this.contexts.beforeAcquire(spec, isTransactionBound());
+		if (TransactionSynchronizationManager.getResourceMap().isEmpty()) {
+			// Only a connection or session of the thread can hold old data
+			return;
+		}
+		if (this.contexts != null && !isTransactionBound() && LockLease.current().isEmpty()) {
+			this.contexts.beforeWait((source) -> this.pools != null && this.pools.isWatched(source));
 		}
 		boolean transactional = isTransactionOpen();
 		if (!transactional || !TransactionLocks.current().isInIndependentCall()) {
@@ -157,8 +163,24 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	public void afterAcquire(Collection<LockSpec> specs) {
 		if (this.contexts != null) {
 			this.contexts.afterAcquire(new Acquisition(specs, invocation()),
-					isTransactionOpen() ? TransactionLocks.current() : null);
+					isTransactionOpen() && TransactionLocks.current().isInIndependentCall());
 		}
+	}
+
+	@Override
+	public @Nullable Runnable beginLockedCode(Collection<LockSpec> specs, boolean acquired) {
+		if (this.contexts == null || TransactionSynchronizationManager.getResourceMap().isEmpty()) {
+			return null;
+		}
+		TransactionLocks transaction = isTransactionOpen() ? TransactionLocks.current() : null;
+		if (transaction != null && transaction.isInIndependentCall()) {
+			return null;
+		}
+		LockedSection section = LockedSection.current();
+		boolean underOtherLock = (transaction != null && transaction.areKept())
+				|| (section != null && !section.isOutermost());
+		return this.contexts.beginLockedCode(new Acquisition(specs, invocation()), acquired, underOtherLock,
+				() -> this.staleReads.hasSnapshot(transaction != null));
 	}
 
 	/**

@@ -5,12 +5,20 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
+import javax.sql.DataSource;
+
 import com.zaxxer.hikari.HikariDataSource;
+import io.distributedlock.LockSpec;
+import io.distributedlock.engine.LockSettings;
+import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.memory.MemoryLockStore;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.hibernate.SessionFactory;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -33,13 +41,15 @@ abstract class AbstractJpaTests {
 
 	static final String WARNING = "protects no data that was read before it";
 
-	private static final HikariDataSource POOL = pool();
+	static final HikariDataSource POOL = pool();
 
 	static final EntityManagerFactory FACTORY = factory("create", Baskets.class.getDeclaredClasses());
 
 	final EntityManager entities = SharedEntityManagerCreator.createSharedEntityManager(FACTORY);
 
 	final TransactionTemplate transaction = new TransactionTemplate(new JpaTransactionManager(FACTORY));
+
+	final LockTemplate locks = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
 
 	private static HikariDataSource pool() {
 		HikariDataSource pool = new HikariDataSource();
@@ -48,8 +58,12 @@ abstract class AbstractJpaTests {
 	}
 
 	static EntityManagerFactory factory(String schema, Class<?>... types) {
+		return factory(POOL, schema, types);
+	}
+
+	static EntityManagerFactory factory(DataSource source, String schema, Class<?>... types) {
 		LocalContainerEntityManagerFactoryBean factory = new LocalContainerEntityManagerFactoryBean();
-		factory.setDataSource(POOL);
+		factory.setDataSource(source);
 		factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
 		factory
 			.setManagedTypes(PersistenceManagedTypes.of(Stream.of(types).map(Class::getName).toArray(String[]::new)));
@@ -61,10 +75,21 @@ abstract class AbstractJpaTests {
 	}
 
 	@BeforeEach
+	void connect() {
+		this.locks
+			.setTransactionHooks(new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
+	}
+
+	@AfterEach
+	void stop() {
+		this.locks.stop();
+	}
+
+	@BeforeEach
 	void fillTables() {
 		for (String table : List.of("Line", "Receipt", "Basket_phones", "Basket", "Item", "Booking", "Account_limits",
 				"Account_codes", "Account", "Rate", "Price", "Legacy", "Place_boxes", "Shelf", "Place", "Shop_Label",
-				"Shop", "Label")) {
+				"Shop", "Label", "Diary_entries", "Diary_words", "Diary")) {
 			commit("delete from " + table);
 		}
 		commit("""
@@ -98,6 +123,20 @@ abstract class AbstractJpaTests {
 		FACTORY.unwrap(SessionFactory.class).getStatistics().clear();
 		action.run();
 		return FACTORY.unwrap(SessionFactory.class).getStatistics().getPrepareStatementCount();
+	}
+
+	/**
+	 * Run code inside a lock that names no entity.
+	 */
+	<T> T locked(String key, Supplier<T> code) {
+		return this.locks.execute(LockSpec.of("test", key), (lease) -> code.get());
+	}
+
+	void inLock(Runnable code) {
+		locked("any", () -> {
+			code.run();
+			return "done";
+		});
 	}
 
 	void inTransaction(Runnable action) {

@@ -1,5 +1,11 @@
 package io.distributedlock.transaction;
 
+import java.math.BigDecimal;
+import java.sql.Timestamp;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.OffsetDateTime;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -10,6 +16,7 @@ import java.util.Set;
 import jakarta.persistence.AttributeConverter;
 import jakarta.persistence.Basic;
 import jakarta.persistence.CascadeType;
+import jakarta.persistence.Column;
 import jakarta.persistence.Convert;
 import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Embeddable;
@@ -28,6 +35,7 @@ import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
 import jakarta.persistence.OneToOne;
 import jakarta.persistence.OrderColumn;
+import jakarta.persistence.PostLoad;
 import jakarta.persistence.Version;
 import org.hibernate.annotations.BatchSize;
 import org.hibernate.annotations.Cache;
@@ -37,6 +45,8 @@ import org.hibernate.annotations.Fetch;
 import org.hibernate.annotations.FetchMode;
 import org.hibernate.annotations.Immutable;
 import org.hibernate.annotations.SQLSelect;
+
+import org.springframework.util.Assert;
 
 /**
  * Entities with the mappings that a reload must respect.
@@ -175,6 +185,11 @@ final class Baskets {
 
 		int stock;
 
+		@PostLoad
+		void check() {
+			Assert.state(!"broken".equals(this.sku), "The item is broken");
+		}
+
 	}
 
 	@Entity(name = "Account")
@@ -247,6 +262,41 @@ final class Baskets {
 
 	@Embeddable
 	record Size(int height, int width) {
+	}
+
+	/**
+	 * Has values that its columns round.
+	 */
+	@Entity(name = "Diary")
+	static class Diary {
+
+		@Id
+		long id;
+
+		int pages;
+
+		Instant opened;
+
+		OffsetDateTime due;
+
+		LocalDateTime closed;
+
+		LocalTime alarm;
+
+		Timestamp printed;
+
+		@Column(precision = 10, scale = 2)
+		BigDecimal price;
+
+		@Column(columnDefinition = "char(5)")
+		String code;
+
+		@ElementCollection
+		List<Instant> entries = new ArrayList<>();
+
+		@ElementCollection
+		Map<String, Integer> words = new HashMap<>();
+
 	}
 
 	@Entity(name = "Rate")

@@ -1,18 +1,12 @@
 package io.distributedlock.transaction;
 
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
-import io.distributedlock.LockSpec;
-import io.distributedlock.engine.LockSettings;
-import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.integration.DistributedLockRegistry;
-import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.transaction.Baskets.Account;
 import io.distributedlock.transaction.Baskets.Address;
 import io.distributedlock.transaction.Baskets.Basket;
@@ -33,37 +27,22 @@ import jakarta.persistence.LockModeType;
 import org.hibernate.Hibernate;
 import org.hibernate.Session;
 import org.hibernate.collection.spi.PersistentSet;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.hibernate.engine.spi.EntityKey;
+import org.hibernate.engine.spi.SessionImplementor;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.dao.DataRetrievalFailureException;
 import org.springframework.dao.OptimisticLockingFailureException;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
- * Tests that a holder sees what the last holder wrote, and keeps its own changes.
+ * Tests that locked code that finds entities again sees what the last holder wrote, with
+ * all kinds of mappings, and that pending changes are kept.
  */
 class EntityReloadTests extends AbstractJpaTests {
-
-	private final LockTemplate locks = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
-
-	@BeforeEach
-	void connect() {
-		this.locks
-			.setTransactionHooks(new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
-	}
-
-	@AfterEach
-	void stop() {
-		this.locks.stop();
-	}
 
 	@Test
 	void reloadsParentAndSiblingOfAChangedChild(CapturedOutput output) {
@@ -308,16 +287,6 @@ class EntityReloadTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void reloadsTheVersion() {
-		inTransaction(() -> {
-			Account account = this.entities.find(Account.class, 900L);
-			lockAfter("update Account set balance = 99, version = 1");
-			account.balance--;
-		});
-		assertThat(column("select balance || '/' || version from Account")).containsExactly("98/2");
-	}
-
-	@Test
 	void hidesNoConflictFromAVersionCheckThatIsDue() {
 		List<Consumer<Account>> checks = List.of((account) -> account.balance--,
 				(account) -> account.limits.put("day", 5),
@@ -453,89 +422,11 @@ class EntityReloadTests extends AbstractJpaTests {
 			inView(FACTORY, (first) -> inView(other, (second) -> {
 				Item item = first.find(Item.class, 1L);
 				Rate rate = second.find(Rate.class, 1L);
-				lockAfter("update Rate set cents = 99; update Item set stock = 99");
+				commit("update Rate set cents = 99; update Item set stock = 99");
+				locked("any", () -> List.of(first.find(Item.class, 1L), second.find(Rate.class, 1L)));
 				assertThat(List.of(rate.cents, item.stock)).containsOnly(99);
 			}));
 		}
-	}
-
-	@Test
-	void adaptersReload() {
-		inTransaction(() -> {
-			Item item = this.entities.find(Item.class, 1L);
-			for (Lock lock : List.of(this.locks.asLock(LockSpec.of("plain")),
-					new DistributedLockRegistry(this.locks, LockSpec.of("registry")).obtain("registry"))) {
-				commit("update Item set stock = stock - 1");
-				int before = item.stock;
-				lock.lock();
-				lock.unlock();
-				assertThat(item.stock).isEqualTo(before - 1);
-			}
-		});
-	}
-
-	@Test
-	void reloadsOnceForSeveralKeysAndNotForAnEmptyContextOrAHeldLock() {
-		inTransaction(() -> {
-			assertThat(queriesOf(() -> lock("held"))).isZero();
-			this.entities.find(Item.class, 1L);
-			assertThat(queriesOf(() -> lock("held"))).isZero();
-			assertThat(queriesOf(() -> this.locks.acquireAll(List.of(LockSpec.of("a"), LockSpec.of("b"))).close()))
-				.isOne();
-		});
-	}
-
-	@ParameterizedTest
-	@CsvSource({ "1000, true", "100, false" })
-	void loopOfLocksIsExactWithALinearNumberOfQueries(int count, boolean byId, CapturedOutput output) {
-		commit("insert into Item (id, sku, stock) select x, 'sku-a' || x, 100 from system_range(2, %d)"
-			.formatted(count));
-		inTransaction(() -> {
-			List<Item> items = this.entities.createQuery("from Item", Item.class).getResultList();
-			assertThat(queriesOf(() -> items.forEach((item) -> {
-				commit("update Item set stock = 99 where id = " + item.id);
-				this.locks.execute(LockSpec.of("item", byId ? item.id : item.sku), (lease) -> item.stock--);
-			}))).isLessThanOrEqualTo(count + StaleReadSettings.DEFAULT_RELOAD_LIMIT + 55);
-		});
-		assertThat(column("select distinct stock from Item")).containsExactly("98");
-		assertThat(output).containsOnlyOnce(WARNING).contains("over the limit of 500 reloads");
-	}
-
-	@Test
-	void changeUnderAnotherLockIsReportedOnlyIfItsRowHasChanged(CapturedOutput output) {
-		inTransaction(() -> {
-			this.locks.execute(LockSpec.of("basket", 1), (lease) -> {
-				this.entities.find(Basket.class, 1L).total--;
-				return this.locks.acquire(LockSpec.of("nested", 1)).release();
-			});
-			this.locks.acquire(LockSpec.of("next", 1)).release();
-			assertThat(output).doesNotContain(WARNING);
-			commit("update Basket set total = 50");
-			lock(1);
-		});
-		assertThat(output).contains("Baskets$Basket was changed before the lock");
-	}
-
-	@Test
-	void failedReloadReleasesTheLocksAtOnce() {
-		List<LockSpec> specs = List.of(LockSpec.of("a").withWaitTime(Duration.ZERO),
-				LockSpec.of("b").withWaitTime(Duration.ZERO));
-		inView(FACTORY, (view) -> {
-			Item item = this.entities.find(Item.class, 1L);
-			commit("alter table Item rename to Gone");
-			try {
-				assertThatExceptionOfType(DataRetrievalFailureException.class)
-					.isThrownBy(() -> this.locks.acquire(specs.get(0)))
-					.withMessageContaining("Lock 'a'");
-				assertThatExceptionOfType(DataRetrievalFailureException.class)
-					.isThrownBy(() -> this.locks.acquireAll(specs));
-			}
-			finally {
-				commit("alter table Gone rename to Item");
-			}
-			assertThat(this.locks.acquireAllAsync(specs).join().isHeld()).isTrue();
-			assertThat(this.entities.find(Item.class, 1L)).isSameAs(item);
-		});
 	}
 
 	@Test
@@ -551,8 +442,21 @@ class EntityReloadTests extends AbstractJpaTests {
 		lock("key" + Integer.toHexString(writeOfLastHolder.hashCode()));
 	}
 
+	/**
+	 * Find all entities of the context again inside a lock, and return them from it.
+	 */
 	private void lock(Object key) {
-		this.locks.acquire(LockSpec.of("test", key)).release();
+		List<EntityKey> managed = Stream
+			.of(this.entities.unwrap(SessionImplementor.class)
+				.getPersistenceContextInternal()
+				.reentrantSafeEntityEntries())
+			.filter((each) -> each.getValue().isExistsInDatabase())
+			.map((each) -> each.getValue().getEntityKey())
+			.toList();
+		locked(key.toString(),
+				() -> managed.stream()
+					.map((each) -> this.entities.find(each.getPersister().getMappedClass(), each.getIdentifier()))
+					.toList());
 	}
 
 	private static Line line(long id, Basket basket) {

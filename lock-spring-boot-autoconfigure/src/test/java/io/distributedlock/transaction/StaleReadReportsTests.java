@@ -39,16 +39,19 @@ class StaleReadReportsTests extends AbstractJpaTests {
 		run((shop) -> {
 			for (int i = 0; i < 2; i++) {
 				inView(FACTORY, (view) -> {
-					this.entities.find(Basket.class, 1L).total--;
-					shop.sell(null);
-					this.entities.find(Item.class, 1L).stock--;
-					shop.sell(null);
+					Basket basket = this.entities.find(Basket.class, 1L);
+					basket.total--;
+					shop.sell(basket);
+					Item item = this.entities.find(Item.class, 1L);
+					item.stock--;
+					shop.sell(List.of(basket, item));
 					shop.refund();
+					shop.read(() -> this.entities.find(Item.class, 1L));
 				});
 			}
 		});
-		assertThat(output.getAll().lines().filter((line) -> line.contains(WARNING))).hasSize(4)
-			.filteredOn((line) -> line.contains("Shop.refund"))
+		assertThat(output.getAll().lines().filter((line) -> line.contains(WARNING))).hasSize(3)
+			.filteredOn((line) -> line.contains("Shop.sell"))
 			.hasSize(2);
 	}
 
@@ -72,10 +75,11 @@ class StaleReadReportsTests extends AbstractJpaTests {
 	void refusesOnlyWhatItCannotReload() {
 		run((shop) -> inView(FACTORY, (view) -> {
 			Item item = this.entities.find(Item.class, 1L);
-			shop.refund();
+			shop.sell(item);
 			item.stock--;
-			assertThatExceptionOfType(IllegalTransactionStateException.class).isThrownBy(shop::refund)
-				.withMessageContainingAll("Shop.refund", "Baskets$Item");
+			shop.refund();
+			assertThatExceptionOfType(IllegalTransactionStateException.class).isThrownBy(() -> shop.sell(item))
+				.withMessageContainingAll("Shop.sell", "Baskets$Item");
 			assertThat(LockLease.current()).isEmpty();
 		}), "stale-reads=fail");
 	}
@@ -90,7 +94,7 @@ class StaleReadReportsTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void reloadsArgumentsBeyondTheLimit(CapturedOutput output) {
+	void reloadsOnlyTheArgumentWhateverTheLimit(CapturedOutput output) {
 		commit("insert into Item (id, stock) select x, 100 from system_range(2, 30)");
 		run((shop) -> inTransaction(() -> {
 			Item item = this.entities.createQuery("from Item", Item.class).getResultList().get(25);
@@ -98,7 +102,7 @@ class StaleReadReportsTests extends AbstractJpaTests {
 			assertThat(queriesOf(() -> shop.sell(item))).isOne();
 			assertThat(item.stock).isEqualTo(99);
 		}), "reload-limit=20");
-		assertThat(output).contains("over the limit of 20 reloads");
+		assertThat(output).doesNotContain(WARNING);
 	}
 
 	@Test
@@ -113,13 +117,49 @@ class StaleReadReportsTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void reportsASnapshot(CapturedOutput output) {
+	void reportsASnapshotOnlyIfLockedCodeReadsFromIt(CapturedOutput output) {
 		this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+		run((shop) -> {
+			inTransaction(() -> shop.read(() -> this.entities.find(Item.class, 1L)));
+			inTransaction(() -> {
+				this.entities.find(Rate.class, 1L);
+				shop.refund();
+				assertThat(output).doesNotContain(WARNING);
+				shop.read(() -> this.entities.find(Item.class, 1L));
+			});
+		});
+		assertThat(output).containsOnlyOnce(WARNING).contains("Shop.read", "as of the first read");
+	}
+
+	@Test
+	void reportsASnapshotOfATransactionThatUsesNoEntities(CapturedOutput output) {
+		this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+		run((shop) -> inTransaction(shop::refund));
+		assertThat(output).containsOnlyOnce(WARNING).contains("Shop.refund", "as of the first read");
+	}
+
+	@Test
+	void refusesASnapshot() {
+		this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+		run((shop) -> assertThatExceptionOfType(IllegalTransactionStateException.class)
+			.isThrownBy(() -> inTransaction(() -> {
+				this.entities.find(Item.class, 1L);
+				shop.refund();
+			}))
+			.withMessageContainingAll("Shop.refund", "as of the first read", "Baskets$Item"), "stale-reads=fail");
+	}
+
+	@Test
+	void lastWriteWinsWithoutTheGuard() {
 		run((shop) -> inTransaction(() -> {
-			this.entities.find(Item.class, 1L);
-			shop.refund();
-		}));
-		assertThat(output).containsOnlyOnce(WARNING).contains("Shop.refund", "as of the first read", "Baskets$Item");
+			Item item = this.entities.find(Item.class, 1L);
+			commit("update Item set stock = 50");
+			shop.read(() -> {
+				item.stock = 7;
+				return item;
+			});
+		}), "lost-update-guard=false");
+		assertThat(column("select stock from Item")).containsExactly("7");
 	}
 
 	@Test

@@ -26,6 +26,12 @@ class Shop {
 		return product.getStock();
 	}
 
+	@DistributedLock(name = "sale", key = "#id")
+	@Transactional
+	void sellByQuery(long id) {
+		this.products.findByIdAndStockGreaterThan(id, 0).orElseThrow().sell();
+	}
+
 	@DistributedLock(name = "product", key = "#product.id")
 	@Transactional
 	void sellEntity(Product product) {

@@ -1,8 +1,5 @@
 package io.distributedlock.recipes.jpa;
 
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -27,6 +24,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.recipes.database.DatabaseServer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -75,7 +73,11 @@ class ShopApplicationIntegrationTests {
 	@BeforeAll
 	void start(@TempDir Path directory) throws Exception {
 		this.database = startDatabase(directory);
-		this.redis = RedisServer.newRedisServer().bind("127.0.0.1").port(freePort()).setting("save \"\"").build();
+		this.redis = RedisServer.newRedisServer()
+			.bind("127.0.0.1")
+			.port(DatabaseServer.freePort())
+			.setting("save \"\"")
+			.build();
 		this.redis.start();
 		this.application = startInstance("spring.jpa.hibernate.ddl-auto=create");
 	}
@@ -118,7 +120,8 @@ class ShopApplicationIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "after-read, 50", "entity, 50", "in-transaction, 50", "twice, 25", "with-operations, 50" })
+	@CsvSource({ "after-read, 50", "entity, 50", "in-transaction, 50", "twice, 25", "with-operations, 50",
+			"by-query, 50" })
 	void fiftySalesLeaveFifty(String way, int requests, CapturedOutput output) throws Exception {
 		int logged = output.length();
 		concurrently(requests, () -> post(this.application, way));
@@ -258,12 +261,6 @@ class ShopApplicationIntegrationTests {
 
 	int stock() {
 		return this.application.getBean(Products.class).findStock(this.product);
-	}
-
-	static int freePort() throws IOException {
-		try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-			return socket.getLocalPort();
-		}
 	}
 
 }

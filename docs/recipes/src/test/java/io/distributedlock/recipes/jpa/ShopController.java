@@ -45,6 +45,12 @@ class ShopController {
 		this.shop.sell(id);
 	}
 
+	@PostMapping("/products/{id}/sell-by-query")
+	void sellByQuery(@PathVariable long id) {
+		this.products.findById(id).orElseThrow();
+		this.shop.sellByQuery(id);
+	}
+
 	@PostMapping("/products/{id}/sell-entity")
 	void sellEntity(@PathVariable long id) {
 		this.shop.sellEntity(this.products.findById(id).orElseThrow());
@@ -71,7 +77,9 @@ class ShopController {
 		this.transaction.executeWithoutResult((status) -> {
 			CompletableFuture.runAsync(() -> this.products.deleteById(-id)).join();
 			this.shop.sell(id);
-			Assert.state(this.products.findById(-id).isEmpty(), "The deleted product is still found");
+			boolean found = this.locks.execute(LockSpec.of("catalogue"),
+					(lease) -> this.products.findById(-id).isPresent());
+			Assert.state(!found, "The deleted product is still found");
 		});
 	}
 

@@ -1,4 +1,4 @@
-package io.distributedlock.transaction;
+package io.distributedlock.transaction.hibernate;
 
 import java.util.HashMap;
 import java.util.Map;
@@ -23,14 +23,17 @@ final class DeletedEntities implements SessionEventListener {
 
 	private final SessionImplementor session;
 
+	private boolean listening;
+
 	DeletedEntities(SessionImplementor session) {
 		this.session = session;
 	}
 
 	void add(EntityKey key, Object entity, Map<CollectionKey, PersistentCollection<?>> itsCollections) {
-		if (this.collections.isEmpty() && !itsCollections.isEmpty()) {
+		if (!this.listening && !itsCollections.isEmpty()) {
 			// Each flush registers the collections under their keys again
 			this.session.getEventListenerManager().addListener(this);
+			this.listening = true;
 		}
 		this.entities.put(key, entity);
 		this.collections.putAll(itsCollections);

@@ -1,0 +1,57 @@
+package io.distributedlock.transaction;
+
+import java.util.Collections;
+import java.util.List;
+
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockedSection;
+import io.distributedlock.transaction.hibernate.LockedCall;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A call that has got its locks, as a persistence context sees it.
+ *
+ * @param acquisition the locks and their method
+ * @param section gets the result of the call
+ * @param hasAcquired whether the thread did not hold all locks before
+ * @param isUnderOtherLock whether the thread held another lock before
+ * @param hasSnapshot whether the thread reads from a snapshot
+ * @param guardsUpdates whether writes to entities from before the locks are checked
+ * @param reports reports old data
+ */
+record AcquiredCall(Acquisition acquisition, @Nullable LockedSection section, boolean hasAcquired,
+		boolean isUnderOtherLock, boolean hasSnapshot, boolean guardsUpdates,
+		StaleReadReports reports) implements LockedCall {
+
+	@Override
+	public List<String> keys() {
+		return this.acquisition.specs().stream().map(LockSpec::key).toList();
+	}
+
+	@Override
+	public List<Object> arguments() {
+		return this.acquisition.arguments();
+	}
+
+	@Override
+	public List<Object> results() {
+		return (this.section != null) ? Acquisition.unpack(Collections.singletonList(this.section.result()))
+				: List.of();
+	}
+
+	@Override
+	public void report(String problem) {
+		this.reports.report(this.acquisition, problem);
+	}
+
+	@Override
+	public void warnOfSnapshot() {
+		this.reports.reportWithoutRefusing(this.acquisition, StaleReadCheck.SNAPSHOT);
+	}
+
+	@Override
+	public String describe() {
+		return this.acquisition.describe();
+	}
+
+}

@@ -1,0 +1,539 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+import org.hibernate.Hibernate;
+import org.hibernate.LockMode;
+import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
+import org.hibernate.bytecode.enhance.spi.interceptor.LazyAttributeLoadingInterceptor;
+import org.hibernate.bytecode.spi.BytecodeEnhancementMetadata;
+import org.hibernate.collection.spi.PersistentCollection;
+import org.hibernate.engine.spi.CollectionEntry;
+import org.hibernate.engine.spi.CollectionKey;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.EntityKey;
+import org.hibernate.engine.spi.PersistenceContext;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.engine.spi.Status;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.property.access.internal.PropertyAccessStrategyBackRefImpl;
+import org.hibernate.type.CollectionType;
+import org.hibernate.type.ComponentType;
+import org.hibernate.type.EntityType;
+import org.hibernate.type.OneToOneType;
+import org.hibernate.type.Type;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.util.Assert;
+
+/**
+ * A managed entity that has a row, with the values that it has at one moment.
+ * <p>
+ * It is reloaded through its persister, because {@code refresh} loses data: it cascades
+ * to changed children, disconnects the collections that the caller uses, and marks the
+ * transaction for rollback if the row is gone.
+ */
+final class LoadedEntity {
+
+	private static final Object UNFETCHED = LazyPropertyInitializer.UNFETCHED_PROPERTY;
+
+	private final SessionImplementor session;
+
+	private final PersistenceContext context;
+
+	private final Object entity;
+
+	private final EntityEntry entry;
+
+	private final EntityPersister persister;
+
+	private final Type[] types;
+
+	private final @Nullable Object[] values;
+
+	/**
+	 * The values as they were read or last flushed. Hibernate keeps none for a read-only
+	 * entity.
+	 */
+	private final @Nullable Object[] stored;
+
+	private final Map<CollectionKey, PersistentCollection<?>> collections = new HashMap<>();
+
+	private final List<LoadedCollection> unchangedCollections = new ArrayList<>();
+
+	private final BitSet assigned = new BitSet();
+
+	private boolean attributeChanged;
+
+	private final List<LoadedCollection> changedCollections = new ArrayList<>();
+
+	LoadedEntity(SessionImplementor session, Object entity) {
+		this.session = session;
+		this.context = session.getPersistenceContextInternal();
+		this.entity = entity;
+		this.entry = this.context.getEntry(entity);
+		this.persister = this.entry.getPersister();
+		this.types = this.persister.getPropertyTypes();
+		this.values = this.persister.getValues(entity);
+		this.stored = (this.entry.getLoadedState() != null) ? this.entry.getLoadedState() : this.values;
+		for (int i = 0; i < this.types.length; i++) {
+			findCollections(this.types[i], this.values[i]);
+			this.assigned.set(i, isAssigned(this.types[i], this.stored[i], this.values[i]));
+			if (this.persister.getPropertyUpdateability()[i]
+					&& !isSame(this.types[i], this.stored[i], this.values[i])) {
+				this.attributeChanged = true;
+			}
+		}
+	}
+
+	/**
+	 * Return whether an entity has data from a row: it is not new, removed or
+	 * uninitialized, nor an instance that all sessions share.
+	 */
+	static boolean hasRow(SessionImplementor session, Object entity, EntityEntry entry) {
+		return (entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY)
+				&& entry.isExistsInDatabase()
+				&& session.getPersistenceContextInternal().getEntity(entry.getEntityKey()) == entity
+				&& Hibernate.isInitialized(entity) && !entry.getPersister().canUseReferenceCacheEntries();
+	}
+
+	private void findCollections(Type type, @Nullable Object value) {
+		if (value == null || value == UNFETCHED) {
+			return;
+		}
+		if (type instanceof ComponentType component) {
+			for (int i = 0; i < component.getSubtypes().length; i++) {
+				findCollections(component.getSubtypes()[i], component.getPropertyValue(value, i));
+			}
+		}
+		else if (type instanceof CollectionType collectionType) {
+			addCollection(collectionType, (value instanceof PersistentCollection<?> collection) ? collection
+					: this.context.getCollectionHolder(value));
+		}
+	}
+
+	private void addCollection(CollectionType type, @Nullable PersistentCollection<?> collection) {
+		CollectionEntry collectionEntry = (collection != null) ? this.context.getCollectionEntry(collection) : null;
+		if (collection == null || collectionEntry == null || collectionEntry.getLoadedPersister() == null) {
+			// The collection itself is new
+			this.attributeChanged = true;
+			return;
+		}
+		this.collections.put(LoadedCollection.key(collectionEntry), collection);
+		if (collection.wasInitialized()) {
+			LoadedCollection loaded = new LoadedCollection(this.session, type, collection, collectionEntry);
+			if (loaded.isChanged()) {
+				this.changedCollections.add(loaded);
+			}
+			else {
+				this.unchangedCollections.add(loaded);
+			}
+		}
+	}
+
+	/**
+	 * Compare two values of an attribute. Unlike Hibernate's dirty check, this sends no
+	 * query, and sees the inverse side of an association.
+	 */
+	private boolean isSame(Type type, @Nullable Object before, @Nullable Object after) {
+		if (before == after || after == PropertyAccessStrategyBackRefImpl.UNKNOWN) {
+			return true;
+		}
+		if (before == UNFETCHED || after == UNFETCHED) {
+			return after instanceof PersistentCollection<?>;
+		}
+		if (type instanceof ComponentType component) {
+			return (before == null || after == null || before.getClass() == after.getClass())
+					&& IntStream.range(0, component.getSubtypes().length)
+						.allMatch((i) -> isSame(component.getSubtypes()[i],
+								(before != null) ? component.getPropertyValue(before, i) : null,
+								(after != null) ? component.getPropertyValue(after, i) : null));
+		}
+		if (type instanceof EntityType association && !association.isReferenceToPrimaryKey()) {
+			// Hibernate compares the unique key, which a replacement of the row has, too
+			return false;
+		}
+		return !type.isCollectionType() && !type.isAnyType() && value(type, before).equals(value(type, after));
+	}
+
+	private Value value(Type type, @Nullable Object value) {
+		return new Value(value, type, this.session.getFactory());
+	}
+
+	/**
+	 * Return whether an association has an assignment that is not flushed yet. Hibernate
+	 * does not update its snapshot of the inverse side of a one-to-one, so the owning
+	 * sides decide.
+	 */
+	private boolean isAssigned(Type type, @Nullable Object before, @Nullable Object after) {
+		return type.isAssociationType() && !isSame(type, before, after) && (!(type instanceof OneToOneType)
+				|| (before != null && (before == UNFETCHED || !Hibernate.isInitialized(before) || refersBack(before)))
+				|| (after != null && !refersBack(after)));
+	}
+
+	private boolean refersBack(Object other) {
+		EntityEntry row = Hibernate.isInitialized(other) ? this.context.getEntry(Hibernate.unproxy(other)) : null;
+		Object[] state = (row != null) ? row.getLoadedState() : null;
+		Object proxy = this.context.proxyFor(this.entity);
+		return state != null && Arrays.stream(state).anyMatch((value) -> value == this.entity || value == proxy);
+	}
+
+	String typeName() {
+		return this.persister.getEntityName();
+	}
+
+	boolean hasVersion(@Nullable Object version) {
+		return !this.persister.isVersioned()
+				|| this.persister.getVersionType().isEqual(this.entry.getVersion(), version);
+	}
+
+	/**
+	 * Return copies of what the next flush will write, by attribute or collection.
+	 */
+	Map<Object, Object> changes() {
+		if (!this.attributeChanged && this.changedCollections.isEmpty()) {
+			return Map.of();
+		}
+		Map<Object, Object> changes = new HashMap<>();
+		for (int i = 0; i < this.types.length; i++) {
+			if ((this.persister.getPropertyUpdateability()[i] || this.types[i].isCollectionType())
+					&& !isSame(this.types[i], this.stored[i], this.values[i])) {
+				changes.put(i, value(this.types[i], this.values[i]).copy());
+			}
+		}
+		for (LoadedCollection collection : this.changedCollections) {
+			if (!collection.isInverse()) {
+				changes.put(collection.role(), collection.currentRows());
+			}
+		}
+		return changes;
+	}
+
+	/**
+	 * Return whether a reload neither drops a change nor hides a conflict from a version
+	 * check that is due.
+	 */
+	boolean isReloadable() {
+		return !this.attributeChanged && (this.changedCollections.isEmpty() || !this.persister.isVersioned());
+	}
+
+	/**
+	 * Return whether the entity has neither a loaded collection nor an embeddable.
+	 */
+	boolean isFlat() {
+		return this.unchangedCollections.isEmpty() && this.changedCollections.isEmpty()
+				&& Arrays.stream(this.types).noneMatch(Type::isComponentType);
+	}
+
+	/**
+	 * Return the loaded entities in the one-to-many collections.
+	 */
+	List<Object> children() {
+		return loadedCollections().flatMap(LoadedCollection::children).toList();
+	}
+
+	private Stream<LoadedCollection> loadedCollections() {
+		return Stream.concat(this.unchangedCollections.stream(), this.changedCollections.stream());
+	}
+
+	/**
+	 * Return whether the entity was read with the values that its row has now.
+	 */
+	boolean hasValuesOf(LoadedEntity row) {
+		return IntStream.range(0, this.types.length).allMatch((i) -> hasValueOf(row, i));
+	}
+
+	private boolean hasValueOf(LoadedEntity row, int attribute) {
+		// The row comes without the lazy attributes of an enhanced entity
+		if (row.stored[attribute] == UNFETCHED && this.stored[attribute] != UNFETCHED
+				&& !this.types[attribute].isCollectionType()) {
+			row.stored[attribute] = row.fetch(attribute);
+		}
+		return value(this.types[attribute], this.stored[attribute])
+			.isStoredAs(value(this.types[attribute], row.stored[attribute]));
+	}
+
+	private @Nullable Object fetch(int attribute) {
+		LazyAttributeLoadingInterceptor attributes = lazyAttributes();
+		return (attributes != null)
+				? attributes.readObject(this.entity, this.persister.getPropertyNames()[attribute], null) : UNFETCHED;
+	}
+
+	/**
+	 * Return whether the loaded collections were read with the rows that they have now.
+	 * Sends a query for each.
+	 */
+	boolean hasElementsOf(LoadedEntity row) {
+		return loadedCollections().allMatch((collection) -> {
+			CollectionRows current = row.storedRowsOf(collection.type());
+			return current != null && collection.storedRows().areStoredAs(current);
+		});
+	}
+
+	/**
+	 * Return the rows of a collection, which is loaded if need be.
+	 */
+	@Nullable CollectionRows storedRowsOf(CollectionType type) {
+		Object key = type.getKeyOfOwner(this.entity, this.session);
+		if (key == null) {
+			return null;
+		}
+		Object value = type.getCollection(key, this.session, this.entity, false);
+		PersistentCollection<?> collection = (value instanceof PersistentCollection<?> wrapper) ? wrapper
+				: this.context.getCollectionHolder(value);
+		collection.forceInitialization();
+		return new LoadedCollection(this.session, type, collection, this.context.getCollectionEntry(collection))
+			.storedRows();
+	}
+
+	/**
+	 * Return whether a reload would replace an embeddable that the caller can write to.
+	 */
+	boolean differsInSettableEmbeddable(LoadedEntity row) {
+		return IntStream.range(0, this.types.length)
+			.anyMatch((i) -> this.types[i].isComponentType() && this.values[i] != null
+					&& isSettable(this.types[i].getReturnedClass()) && !hasValueOf(row, i));
+	}
+
+	private static boolean isSettable(Class<?> type) {
+		return Arrays.stream(type.getDeclaredMethods()).anyMatch((method) -> method.getName().startsWith("set"))
+				|| Arrays.stream(type.getDeclaredFields())
+					.anyMatch((field) -> (field.getModifiers() & (Modifier.PRIVATE | Modifier.FINAL)) == 0);
+	}
+
+	/**
+	 * Return whether a write would overwrite a column that has changed since it was read.
+	 * @param state the new values if only changed columns are written, or else null
+	 */
+	boolean wouldUndoChangeIn(LoadedEntity row, @Nullable Object @Nullable [] state) {
+		if (this.persister.isVersioned()) {
+			return !hasVersion(row.entry.getVersion());
+		}
+		return IntStream.range(0, this.types.length)
+			.anyMatch((i) -> this.persister.getPropertyUpdateability()[i]
+					&& (state == null || !isSame(this.types[i], this.stored[i], state[i])) && !hasValueOf(row, i));
+	}
+
+	/**
+	 * Return the pending writes that overwrite or delete rows of loaded collections.
+	 */
+	List<CollectionWrite> collectionWrites() {
+		List<CollectionWrite> writes = new ArrayList<>();
+		this.changedCollections.forEach((collection) -> writes.addAll(collection.writes(false)));
+		for (int i = 0; i < this.types.length; i++) {
+			if (this.stored[i] != this.values[i] && this.types[i] instanceof CollectionType type
+					&& this.stored[i] instanceof PersistentCollection<?> former && former.wasInitialized()) {
+				CollectionEntry formerEntry = this.context.getCollectionEntry(former);
+				if (formerEntry != null && formerEntry.getLoadedPersister() != null) {
+					writes.addAll(new LoadedCollection(this.session, type, former, formerEntry).writes(true));
+				}
+			}
+		}
+		return writes;
+	}
+
+	/**
+	 * Return the mutable values that a reload has replaced since this moment.
+	 */
+	List<ReplacedValue> replacedValues(LockedCall call) {
+		List<ReplacedValue> replaced = new ArrayList<>();
+		Object[] current = this.persister.getValues(this.entity);
+		for (int i = 0; i < this.types.length; i++) {
+			Object former = this.values[i];
+			if (former != null && former != UNFETCHED && former != current[i] && !this.types[i].isAssociationType()
+					&& this.types[i].isMutable()) {
+				replaced.add(new ReplacedValue(this.persister.getPropertyNames()[i], this.types[i], former,
+						value(this.types[i], former).copy(), call));
+			}
+		}
+		return replaced;
+	}
+
+	/**
+	 * Return whether a value has changed that is no longer part of the entity.
+	 */
+	boolean wouldDropChangeOf(ReplacedValue replaced) {
+		return Arrays.stream(this.values).noneMatch((value) -> value == replaced.value())
+				&& !value(replaced.type(), replaced.value()).copy().equals(replaced.content());
+	}
+
+	/**
+	 * Hide an entity whose row is gone.
+	 */
+	void hide(DeletedEntities deleted) {
+		deleted.add(this.entry.getEntityKey(), this.entity, this.collections);
+	}
+
+	/**
+	 * Read the unchanged collections again, after the row.
+	 */
+	void reloadCollections() {
+		for (LoadedCollection collection : this.unchangedCollections) {
+			Assert.state(!collection.isChanged(),
+					() -> "A setter or callback of %s changes a collection when the entity is loaded"
+						.formatted(typeName()));
+			collection.reload();
+		}
+		if (hasArray()) {
+			// An array has no wrapper: Hibernate must assign it again
+			reloadRow();
+		}
+	}
+
+	boolean hasReloadedCollections() {
+		return this.unchangedCollections.stream().anyMatch(LoadedCollection::wasReplaced);
+	}
+
+	/**
+	 * Give the entity the values and the version of this moment again.
+	 * @return false if that is impossible, because an array has been replaced
+	 */
+	boolean restoreRow() {
+		if (this.unchangedCollections.stream().anyMatch((each) -> each.isArray() && each.wasReplaced())) {
+			return false;
+		}
+		manageAsBefore(this.context.getEntry(this.entity).getLockMode());
+		rehashSets(this.session);
+		return true;
+	}
+
+	/**
+	 * Give collections the elements of this moment again, unless they have been changed
+	 * or returned since.
+	 * @param all false for only those that a query may have filtered
+	 * @return whether any was restored
+	 */
+	boolean restoreCollections(boolean all, Predicate<Object> returned) {
+		boolean any = false;
+		for (LoadedCollection collection : this.unchangedCollections) {
+			any |= collection.restore(all, returned);
+		}
+		return any;
+	}
+
+	/**
+	 * Repair the sets of a session after entities have got other values.
+	 */
+	static void rehashSets(SessionImplementor session) {
+		for (Map.Entry<Object, EntityEntry> each : session.getPersistenceContextInternal()
+			.reentrantSafeEntityEntries()) {
+			if (each.getValue().getPersister().hasCollections() && hasRow(session, each.getKey(), each.getValue())) {
+				new LoadedEntity(session, each.getKey()).unchangedCollections.forEach(LoadedCollection::rehash);
+			}
+		}
+	}
+
+	private boolean hasArray() {
+		return this.unchangedCollections.stream().anyMatch(LoadedCollection::isArray);
+	}
+
+	/**
+	 * Read the row again.
+	 * @return false if it is gone
+	 * @throws UnsupportedOperationException if the entity has a custom loader, which
+	 * cannot fill an instance
+	 */
+	boolean reloadRow() {
+		EntityKey key = this.entry.getEntityKey();
+		Object proxy = this.context.getProxy(key);
+		boolean readOnly = this.entry.isReadOnly();
+		// Hibernate fills only an entity that it does not manage
+		this.context.removeEntityHolder(key);
+		this.context.removeEntry(this.entity);
+		boolean defaultReadOnly = this.context.isDefaultReadOnly();
+		this.context.setDefaultReadOnly(defaultReadOnly && readOnly);
+		boolean loaded = false;
+		try {
+			loaded = this.persister.load(this.entry.getId(), this.entity, LockMode.NONE, this.session) != null;
+		}
+		finally {
+			this.context.setDefaultReadOnly(defaultReadOnly);
+			if (!loaded) {
+				manageAsBefore(this.entry.getLockMode());
+			}
+			if (proxy != null) {
+				this.context.addProxy(key, proxy);
+			}
+		}
+		if (!loaded) {
+			return false;
+		}
+		EntityEntry reloaded = this.context.getEntry(this.entity);
+		if (this.persister.isMutable()) {
+			reloaded.setLockMode(this.entry.getLockMode());
+			this.context.setReadOnly(this.entity, readOnly);
+		}
+		reloadLazyAttributes();
+		restoreValues(reloaded.getLoadedState());
+		return true;
+	}
+
+	private void manageAsBefore(LockMode lockMode) {
+		this.context.addEntity(this.entity, this.entry.getStatus(), this.entry.getLoadedState(),
+				this.entry.getEntityKey(), this.entry.getVersion(), lockMode, true, this.persister, false);
+		this.persister.setValues(this.entity, this.values);
+	}
+
+	/**
+	 * With bytecode enhancement, the row comes without its lazy attributes. Fetch those
+	 * that the caller had.
+	 */
+	private void reloadLazyAttributes() {
+		LazyAttributeLoadingInterceptor attributes = lazyAttributes();
+		if (attributes == null) {
+			return;
+		}
+		attributes.clearInitializedLazyFields();
+		String[] names = this.persister.getPropertyNames();
+		for (int i = 0; i < names.length; i++) {
+			if (this.values[i] != UNFETCHED && !attributes.isAttributeLoaded(names[i])) {
+				attributes.readObject(this.entity, names[i], null);
+			}
+		}
+	}
+
+	private @Nullable LazyAttributeLoadingInterceptor lazyAttributes() {
+		BytecodeEnhancementMetadata enhancement = this.persister.getBytecodeEnhancementMetadata();
+		return enhancement.isEnhancedForLazyLoading() ? enhancement.extractInterceptor(this.entity) : null;
+	}
+
+	/**
+	 * Put back the values that the row cannot have yet, and the instances of those that
+	 * are the same as before: the caller may have a reference to an embeddable.
+	 */
+	private void restoreValues(@Nullable Object @Nullable [] loadedState) {
+		Object[] current = this.persister.getValues(this.entity);
+		for (int i = 0; i < this.types.length; i++) {
+			if (current[i] == this.values[i] || this.values[i] == UNFETCHED) {
+				continue;
+			}
+			boolean pending = isPendingAssociation(i);
+			if (pending || isSame(this.types[i], this.values[i], current[i])) {
+				this.persister.setValue(this.entity, i, this.values[i]);
+			}
+			if (pending && loadedState != null) {
+				loadedState[i] = this.stored[i];
+			}
+		}
+	}
+
+	private boolean isPendingAssociation(int attribute) {
+		Object value = this.values[attribute];
+		if (!this.types[attribute].isAssociationType()) {
+			return false;
+		}
+		EntityEntry target = (value != null) ? this.context.getEntry(value) : null;
+		return this.assigned.get(attribute)
+				|| (target != null && (!target.isExistsInDatabase() || target.getStatus().isDeletedOrGone()));
+	}
+
+}

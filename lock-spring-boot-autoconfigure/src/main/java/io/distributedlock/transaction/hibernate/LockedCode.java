@@ -1,0 +1,84 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * The code of one call, from the moment it has its locks until it releases them. A
+ * transaction may keep the locks longer, but what runs then is the caller's code.
+ */
+final class LockedCode {
+
+	private final Thread thread = Thread.currentThread();
+
+	private final Deque<Consumer<Predicate<Object>>> atEnd = new ArrayDeque<>();
+
+	private final LockedCall call;
+
+	private final long lockedAt;
+
+	private boolean snapshot;
+
+	private volatile boolean ended;
+
+	/**
+	 * Create an instance.
+	 * @param lockedAt the number of the latest acquisition among the locks around the
+	 * code
+	 * @param snapshot whether the code reads from a snapshot that may be older than that
+	 */
+	LockedCode(LockedCall call, long lockedAt, boolean snapshot) {
+		this.call = call;
+		this.lockedAt = lockedAt;
+		this.snapshot = snapshot;
+	}
+
+	LockedCall call() {
+		return this.call;
+	}
+
+	long lockedAt() {
+		return this.lockedAt;
+	}
+
+	boolean hasSnapshot() {
+		return this.snapshot;
+	}
+
+	void snapshotEnded() {
+		this.snapshot = false;
+	}
+
+	boolean isOnItsThread() {
+		return Thread.currentThread().equals(this.thread);
+	}
+
+	boolean hasEnded() {
+		return this.ended;
+	}
+
+	void end() {
+		this.ended = true;
+	}
+
+	/**
+	 * Add a step that gives the caller something back as it had it.
+	 * @param step gets a test of whether the code has returned an object
+	 */
+	void giveBackAtEnd(Consumer<Predicate<Object>> step) {
+		this.atEnd.push(step);
+	}
+
+	boolean hasAnythingToGiveBack() {
+		return !this.atEnd.isEmpty();
+	}
+
+	void giveBack(Predicate<Object> returned) {
+		while (!this.atEnd.isEmpty()) {
+			this.atEnd.pop().accept(returned);
+		}
+	}
+
+}

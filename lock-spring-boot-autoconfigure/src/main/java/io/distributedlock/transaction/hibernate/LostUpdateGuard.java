@@ -1,0 +1,97 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.util.List;
+
+import org.hibernate.LockMode;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.persister.entity.EntityPersister;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Fails the writes that a refresh could not make safe, and those that it made unsafe.
+ */
+final class LostUpdateGuard {
+
+	private static final String SWITCH = " If the last write should win, set "
+			+ "'distributed-lock.transaction.lost-update-guard' to false.";
+
+	private final SessionImplementor session;
+
+	LostUpdateGuard(SessionImplementor session) {
+		this.session = session;
+	}
+
+	/**
+	 * Check the changes that cause no update of the entity's own row.
+	 */
+	void beforeFlush(TrackedEntity entity) {
+		for (ReplacedValue replaced : entity.replacedValues()) {
+			if (entity.inspect().wouldDropChangeOf(replaced)) {
+				throw new OutdatedEntityException(entity,
+						("was reloaded inside lock %s, which replaced the value of '%s'. A later change to the former "
+								+ "value would be lost. Get the value from the entity again before you change it.")
+							.formatted(replaced.call().describe(), replaced.attribute()));
+			}
+		}
+		LockedCall call = entity.changedBlindlyBy();
+		// A version covers the collections
+		if (call == null || !entity.takeCollectionCheck() || entity.type().isVersioned()) {
+			return;
+		}
+		List<CollectionWrite> writes = entity.inspect().collectionWrites();
+		if (writes.isEmpty()) {
+			return;
+		}
+		try (StoredRows rows = new StoredRows(this.session)) {
+			LoadedEntity row = rows.read(entity.type(), entity.entry().getId(), LockMode.NONE);
+			if (row != null && writes.stream().anyMatch((write) -> write.undoesChangeIn(row))) {
+				throw lostUpdate(entity, call);
+			}
+		}
+	}
+
+	/**
+	 * Check an entity whose row is about to be written.
+	 * @param state the new values, or null if the row is to be deleted
+	 */
+	void beforeWrite(TrackedEntity entity, @Nullable Object @Nullable [] state) {
+		LockedCall refreshing = entity.versionHiddenBy();
+		if (refreshing != null) {
+			throw new OutdatedEntityException(entity,
+					("was changed after lock %s, by code that had read it before another writer changed it. "
+							+ "Make that change inside the lock, after reading the entity again, or repeat the transaction.")
+						.formatted(refreshing.describe()));
+		}
+		LockedCall call = entity.changedBlindlyBy();
+		EntityPersister type = entity.type();
+		boolean partial = state != null && writesOnlyChanges(type);
+		// Once the transaction has written the whole row, no other can change it
+		if (call == null || (entity.lockMode() == LockMode.WRITE && (!partial || type.isVersioned()))) {
+			return;
+		}
+		try (StoredRows rows = new StoredRows(this.session)) {
+			LoadedEntity row = rows.read(type, entity.entry().getId(),
+					this.session.isTransactionInProgress() ? LockMode.PESSIMISTIC_WRITE : LockMode.NONE);
+			// Hibernate itself fails if the row is gone
+			if (row != null && entity.inspect().wouldUndoChangeIn(row, partial ? state : null)) {
+				throw lostUpdate(entity, call);
+			}
+		}
+	}
+
+	@SuppressWarnings("removal")
+	private static boolean writesOnlyChanges(EntityPersister type) {
+		return type.getEntityMetamodel().isDynamicUpdate();
+	}
+
+	private static OutdatedEntityException lostUpdate(TrackedEntity entity, LockedCall call) {
+		String remedy = call.hasSnapshot()
+				? "Begin the transaction inside the lock, with @Transactional on the locked method and not on its "
+						+ "callers, or use READ COMMITTED. Read the entity inside the lock."
+				: "Read it again inside the lock, by its id (find, findById), before you change it.";
+		return new OutdatedEntityException(entity,
+				"was changed inside lock %s, but its data is from before the lock, and the write would undo another writer's change. %s%s"
+					.formatted(call.describe(), remedy, entity.type().isVersioned() ? "" : SWITCH));
+	}
+
+}

@@ -1,0 +1,92 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+import jakarta.persistence.Tuple;
+import org.hibernate.Hibernate;
+import org.hibernate.LockMode;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One run of a query of locked code, after which the entities in its result are
+ * refreshed.
+ */
+final class QueryRun {
+
+	/**
+	 * The entities that a locking query may refresh, with their lock modes before it.
+	 */
+	private final Map<TrackedEntity, LockMode> lowered = new LinkedHashMap<>();
+
+	private final TrackedEntities entities;
+
+	private final Refresher refresher;
+
+	private final LockedCode code;
+
+	/**
+	 * Prepare a run.
+	 * @param locking whether the query has a lock mode. It would then fail for an old
+	 * version before that can be refreshed, unless the entity has no lock mode
+	 */
+	QueryRun(TrackedEntities entities, Refresher refresher, LockedCode code, boolean locking) {
+		this.entities = entities;
+		this.refresher = refresher;
+		this.code = code;
+		for (TrackedEntity entity : locking ? entities.all() : List.<TrackedEntity>of()) {
+			if (entity.canBeNewerFor(code) && !entity.lockMode().greaterThan(LockMode.READ) && entity.hasRow()
+					&& entity.inspect().isReloadable()) {
+				this.lowered.put(entity, entity.lockMode());
+				entity.entry().setLockMode(LockMode.NONE);
+			}
+		}
+	}
+
+	/**
+	 * Give the entities that the query has not locked their lock modes back.
+	 */
+	void restoreLockModes() {
+		this.lowered.entrySet().removeIf((each) -> {
+			boolean untouched = each.getKey().lockMode() == LockMode.NONE;
+			if (untouched) {
+				each.getKey().entry().setLockMode(each.getValue());
+			}
+			return untouched;
+		});
+	}
+
+	void refresh(@Nullable Object result) {
+		Set<TrackedEntity> returned = new LinkedHashSet<>(this.lowered.keySet());
+		if (result instanceof Collection<?> rows && Hibernate.isInitialized(rows)) {
+			rows.forEach((row) -> collect(row, returned));
+		}
+		else {
+			collect((result instanceof Optional<?> optional) ? optional.orElse(null) : result, returned);
+		}
+		returned.forEach((entity) -> entity.askedBy(this.code));
+		returned.removeIf((entity) -> !this.lowered.containsKey(entity)
+				&& (!entity.canBeNewerFor(this.code) || entity.wasLeftBy(this.code)));
+		this.refresher.refreshQueried(returned, this.code);
+	}
+
+	private void collect(@Nullable Object row, Set<TrackedEntity> returned) {
+		Object columns = (row instanceof Tuple tuple) ? tuple.toArray() : row;
+		if (columns instanceof Object[] values) {
+			Arrays.stream(values).forEach((value) -> collect(value, returned));
+		}
+		else if (row != null && Hibernate.isInitialized(row)) {
+			TrackedEntity entity = this.entities.find(Hibernate.unproxy(row));
+			if (entity != null) {
+				returned.add(entity);
+			}
+		}
+	}
+
+}

@@ -1,0 +1,96 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.util.List;
+import java.util.Map;
+
+import jakarta.persistence.EntityManager;
+import org.hibernate.CacheMode;
+import org.hibernate.FlushMode;
+import org.hibernate.Hibernate;
+import org.hibernate.LockMode;
+import org.hibernate.SessionBuilder;
+import org.hibernate.SessionFactory;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.graph.GraphSemantic;
+import org.hibernate.graph.spi.RootGraphImplementor;
+import org.hibernate.persister.entity.EntityPersister;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads rows for a comparison, without touching the entities of a session. It loads them
+ * into a second session on the same connection, so every mapping works as it does for the
+ * application.
+ */
+final class StoredRows implements AutoCloseable {
+
+	private static final int BATCH_SIZE = 500;
+
+	private final SessionImplementor session;
+
+	StoredRows(SessionImplementor original) {
+		// Only this type has the method in all versions of Hibernate
+		SessionFactory factory = original.getFactory();
+		SessionBuilder builder = factory.withOptions()
+			.connection(original.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection())
+			.autoJoinTransactions(false)
+			.flushMode(FlushMode.MANUAL);
+		Object tenant = original.getTenantIdentifierValue();
+		this.session = (SessionImplementor) ((tenant != null) ? builder.tenantIdentifier(tenant) : builder)
+			.openSession();
+		this.session.setCacheMode(CacheMode.IGNORE);
+	}
+
+	/**
+	 * Read several rows together, for {@link #get}.
+	 */
+	@SuppressWarnings("removal")
+	void readAll(EntityPersister type, List<Object> ids) {
+		withoutAssociations(type,
+				() -> this.session.byMultipleIds(type.getEntityName()).withBatchSize(BATCH_SIZE).multiLoad(ids));
+	}
+
+	/**
+	 * Read one row.
+	 * @param mode a locking read returns the latest data, even inside a snapshot
+	 * @return the row, or null if there is none
+	 */
+	@Nullable LoadedEntity read(EntityPersister type, Object id, LockMode mode) {
+		withoutAssociations(type, () -> type.load(id, null, mode, this.session));
+		return get(type, id);
+	}
+
+	/**
+	 * Return a row that was read, or null if there is none of that type.
+	 */
+	@Nullable LoadedEntity get(EntityPersister type, Object id) {
+		Object row = this.session.getPersistenceContextInternal().getEntity(this.session.generateEntityKey(id, type));
+		return (row != null && Hibernate.isInitialized(row)
+				&& type.equals(this.session.getPersistenceContextInternal().getEntry(row).getPersister()))
+						? new LoadedEntity(this.session, row) : null;
+	}
+
+	/**
+	 * An empty fetch graph avoids joins, whose rows a locking read would lock, too.
+	 */
+	private void withoutAssociations(EntityPersister type, Runnable read) {
+		if (!Map.class.isAssignableFrom(type.getMappedClass())) {
+			EntityManager entityManager = this.session;
+			this.session.getLoadQueryInfluencers()
+				.getEffectiveEntityGraph()
+				.applyGraph((RootGraphImplementor<?>) entityManager.createEntityGraph(type.getMappedClass()),
+						GraphSemantic.FETCH);
+		}
+		try {
+			read.run();
+		}
+		finally {
+			this.session.getLoadQueryInfluencers().getEffectiveEntityGraph().clear();
+		}
+	}
+
+	@Override
+	public void close() {
+		this.session.close();
+	}
+
+}

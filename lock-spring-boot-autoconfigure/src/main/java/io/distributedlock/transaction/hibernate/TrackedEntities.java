@@ -1,0 +1,96 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The entities of a session, each with the time at which it was read. The clock counts
+ * the locks of the session. All entities are listed before it ticks, so one that is not
+ * listed was read after the latest lock.
+ */
+final class TrackedEntities {
+
+	private final SessionImplementor session;
+
+	private IdentityHashMap<Object, TrackedEntity> byInstance = new IdentityHashMap<>();
+
+	private List<TrackedEntity> inOrder = new ArrayList<>();
+
+	private long locks;
+
+	TrackedEntities(SessionImplementor session) {
+		this.session = session;
+	}
+
+	/**
+	 * Let the clock tick, and return the time of the new lock.
+	 */
+	long countLock() {
+		return ++this.locks;
+	}
+
+	long now() {
+		return this.locks;
+	}
+
+	/**
+	 * List the entities anew, and ascribe their new changes to the code that ran last.
+	 * @param code the locked code, or null for the code of its callers
+	 */
+	void noteChanges(@Nullable LockedCode code) {
+		Map.Entry<Object, EntityEntry>[] entries = this.session.getPersistenceContextInternal()
+			.reentrantSafeEntityEntries();
+		IdentityHashMap<Object, TrackedEntity> instances = new IdentityHashMap<>(entries.length);
+		List<TrackedEntity> ordered = new ArrayList<>(entries.length);
+		for (Map.Entry<Object, EntityEntry> each : entries) {
+			TrackedEntity entity = this.byInstance.get(each.getKey());
+			if (entity == null || !entity.has(each.getValue())) {
+				entity = new TrackedEntity(this.session, each.getKey(), each.getValue(), this.locks);
+			}
+			instances.put(each.getKey(), entity);
+			ordered.add(entity);
+			entity.noteChanges(code);
+		}
+		this.byInstance = instances;
+		this.inOrder = ordered;
+	}
+
+	/**
+	 * Return the listed entities, of which some may no longer be managed.
+	 */
+	Collection<TrackedEntity> all() {
+		return this.inOrder;
+	}
+
+	/**
+	 * Return the managed entities that a flush concerns.
+	 */
+	List<TrackedEntity> watched() {
+		return this.inOrder.stream().filter((entity) -> entity.isWatched() && entity.hasRow()).toList();
+	}
+
+	/**
+	 * Return a listed entity, unless the application has detached or refreshed it since.
+	 */
+	@Nullable TrackedEntity known(@Nullable Object instance) {
+		TrackedEntity entity = (instance != null) ? this.byInstance.get(instance) : null;
+		return (entity != null && entity.has(this.session.getPersistenceContextInternal().getEntry(instance))) ? entity
+				: null;
+	}
+
+	/**
+	 * Return a managed entity that has data from a row, or null for any other object.
+	 */
+	@Nullable TrackedEntity find(@Nullable Object instance) {
+		TrackedEntity entity = known(instance);
+		return (entity != null && entity.hasRow()) ? entity : null;
+	}
+
+}

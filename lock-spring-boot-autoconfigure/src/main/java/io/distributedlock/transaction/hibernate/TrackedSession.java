@@ -1,0 +1,270 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+import jakarta.persistence.Query;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.hibernate.Hibernate;
+import org.hibernate.LockMode;
+import org.hibernate.SessionEventListener;
+import org.hibernate.engine.spi.PersistenceContext;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.query.SelectionQuery;
+import org.hibernate.resource.transaction.spi.TransactionStatus;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A session that has seen a lock. Knows which locked code is running, and reacts to what
+ * that code does with entities from before its lock.
+ * <p>
+ * Hibernate does not report an assignment to an entity. So the entities are compared in
+ * memory wherever locked code begins or ends, and before a flush.
+ */
+final class TrackedSession implements SessionEventListener {
+
+	private static final Log logger = LogFactory.getLog(TrackedSession.class);
+
+	/**
+	 * The running code, with the innermost last.
+	 */
+	private final List<LockedCode> running = new ArrayList<>();
+
+	/**
+	 * When the locks were acquired that the transaction keeps, by key.
+	 */
+	private final Map<String, Long> keptSince = new HashMap<>();
+
+	private final SessionImplementor session;
+
+	private final TrackedEntities entities;
+
+	private final Refresher refresher;
+
+	private final LostUpdateGuard guard;
+
+	private final Runnable onClose;
+
+	/**
+	 * The call that gets a warning if its code reads from the snapshot.
+	 */
+	private @Nullable LockedCode afterFirstRead;
+
+	TrackedSession(SessionImplementor session, MappedTables tables, Runnable onClose) {
+		this.session = session;
+		this.entities = new TrackedEntities(session);
+		this.refresher = new Refresher(session, this.entities, tables);
+		this.guard = new LostUpdateGuard(session);
+		this.onClose = onClose;
+	}
+
+	/**
+	 * Begin to watch locked code.
+	 * @return what to run at its end, or null
+	 */
+	@Nullable Runnable begin(LockedCall call, boolean routed) {
+		if (isBusy()) {
+			return null;
+		}
+		LockedCode outer = innermost();
+		if (outer != null && !call.hasAcquired()
+				&& call.keys()
+					.stream()
+					.allMatch((key) -> this.running.stream()
+						.anyMatch((code) -> !code.hasEnded() && code.call().keys().contains(key)))) {
+			// The same code goes on
+			this.refresher.refreshNamed(call, outer, routed);
+			return null;
+		}
+		this.entities.noteChanges(outer);
+		long lockedAt = call.hasAcquired() ? this.entities.countLock()
+				: call.keys().stream().mapToLong((key) -> this.keptSince.getOrDefault(key, 0L)).max().orElse(0);
+		if (lockedAt == 0) {
+			// The lock is older than all entities
+			return null;
+		}
+		if (call.hasAcquired() && this.session.isTransactionInProgress()) {
+			call.keys().forEach((key) -> this.keptSince.put(key, lockedAt));
+		}
+		LockedCode code = new LockedCode(call, (outer != null) ? Math.max(lockedAt, outer.lockedAt()) : lockedAt,
+				call.hasSnapshot());
+		if (code.hasSnapshot() && this.session.isTransactionInProgress()
+				&& this.entities.all().stream().anyMatch((each) -> each.lockMode() != LockMode.NONE)) {
+			this.afterFirstRead = code;
+		}
+		this.refresher.refreshNamed(call, code, routed);
+		this.running.add(code);
+		return () -> end(code);
+	}
+
+	private void end(LockedCode code) {
+		try {
+			if (code.isOnItsThread() && !code.hasEnded() && this.session.isOpen() && !isBusy()) {
+				this.entities.noteChanges(innermost());
+				if (code.hasAnythingToGiveBack()) {
+					code.giveBack(returnedBy(code)::contains);
+				}
+				if (code.hasSnapshot() && this.session.isTransactionInProgress()
+						&& context().getNumberOfManagedEntities() == 0) {
+					// The transaction may use plain JDBC, whose writes are not checked
+					code.call().warnOfSnapshot();
+				}
+			}
+		}
+		catch (RuntimeException ex) {
+			// The lock must be released, and the flush meets the same getter or converter
+			logger.debug("The entities could not be compared at the end of locked code", ex);
+		}
+		finally {
+			code.end();
+		}
+	}
+
+	private static Set<Object> returnedBy(LockedCode code) {
+		Set<Object> returned = Collections.newSetFromMap(new IdentityHashMap<>());
+		code.call().results().stream().filter(Hibernate::isInitialized).map(Hibernate::unproxy).forEach(returned::add);
+		return returned;
+	}
+
+	private @Nullable LockedCode innermost() {
+		this.running.removeIf(LockedCode::hasEnded);
+		return this.running.isEmpty() ? null : this.running.get(this.running.size() - 1);
+	}
+
+	/**
+	 * Return whether entities must be left alone: Hibernate is working on them, or the
+	 * transaction has failed. It then loses no update, and PostgreSQL accepts no query.
+	 */
+	private boolean isBusy() {
+		PersistenceContext context = context();
+		return context.isFlushing() || context.getCascadeLevel() > 0 || !context.isLoadFinished()
+				|| this.refresher.isActive() || hasFailed();
+	}
+
+	private boolean hasFailed() {
+		return this.session.getTransactionCoordinator()
+			.getTransactionDriverControl()
+			.getStatus() == TransactionStatus.MARKED_ROLLBACK;
+	}
+
+	private PersistenceContext context() {
+		return this.session.getPersistenceContextInternal();
+	}
+
+	void beforeFind(String entityName, Object id) {
+		LockedCode code = innermost();
+		// A merge looks its entity up, too, but only to overwrite it
+		if (code == null || isBusy() || this.session.getLoadQueryInfluencers().hasEnabledCascadingFetchProfile()) {
+			return;
+		}
+		warnOfSnapshot(code);
+		EntityPersister type = this.session.getFactory().getMappingMetamodel().findEntityDescriptor(entityName);
+		if (type != null && type.getIdentifierType().getReturnedClass().isInstance(id)) {
+			TrackedEntity entity = this.entities.find(context().getEntity(this.session.generateEntityKey(id, type)));
+			if (entity != null) {
+				this.refresher.refreshFound(entity, code);
+			}
+		}
+	}
+
+	boolean runsLockedCode() {
+		return innermost() != null;
+	}
+
+	/**
+	 * Prepare for a query that is about to run.
+	 * @param query the query, or null if its result is to be left alone
+	 * @return the run, or null if it refreshes nothing
+	 */
+	@Nullable QueryRun beforeQuery(@Nullable Query query) {
+		LockedCode code = innermost();
+		if (code == null || !this.session.isOpen() || isBusy()) {
+			return null;
+		}
+		warnOfSnapshot(code);
+		return (query instanceof SelectionQuery<?> selection)
+				? new QueryRun(this.entities, this.refresher, code,
+						selection.getHibernateLockMode() != null && selection.getHibernateLockMode() != LockMode.NONE)
+				: null;
+	}
+
+	private void warnOfSnapshot(LockedCode code) {
+		if (code.equals(this.afterFirstRead) && code.hasSnapshot()) {
+			this.afterFirstRead = null;
+			code.call().warnOfSnapshot();
+		}
+	}
+
+	@Override
+	public void flushStart() {
+		LockedCode code = innermost();
+		if (code != null) {
+			this.entities.noteChanges(code);
+		}
+		for (TrackedEntity entity : this.entities.watched()) {
+			if (code == null) {
+				entity.noteChanges(null);
+			}
+			this.guard.beforeFlush(entity);
+		}
+	}
+
+	@Override
+	public void partialFlushStart() {
+		flushStart();
+	}
+
+	@Override
+	public void flushEnd(int entityCount, int collectionCount) {
+		this.entities.watched().forEach(TrackedEntity::flushed);
+	}
+
+	@Override
+	public void partialFlushEnd(int entityCount, int collectionCount) {
+		flushEnd(entityCount, collectionCount);
+	}
+
+	void beforeUpdate(Object instance, @Nullable Object[] state) {
+		TrackedEntity entity = this.entities.known(instance);
+		if (entity != null) {
+			this.guard.beforeWrite(entity, state);
+		}
+	}
+
+	void beforeRemove(Object reference) {
+		LockedCode code = innermost();
+		// A flush removes the orphans of changes that any code may have made
+		if (!Hibernate.isInitialized(reference) || hasFailed() || (code == null && context().getCascadeLevel() > 0)) {
+			return;
+		}
+		Object instance = Hibernate.unproxy(reference);
+		if (code != null && code.hasSnapshot() && this.entities.known(instance) == null && !isBusy()) {
+			// What the code has read itself may be old, too
+			this.entities.noteChanges(code);
+		}
+		TrackedEntity entity = this.entities.find(instance);
+		if (entity != null) {
+			entity.noteChange(code);
+			this.guard.beforeWrite(entity, null);
+		}
+	}
+
+	@Override
+	public void transactionCompletion(boolean successful) {
+		this.keptSince.clear();
+		this.running.forEach(LockedCode::snapshotEnded);
+	}
+
+	@Override
+	public void end() {
+		this.onClose.run();
+	}
+
+}

@@ -1,0 +1,121 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.lang.reflect.Field;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.util.Set;
+
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.Query;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.procedure.ProcedureCall;
+import org.hibernate.query.NativeQuery;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.core.NativeDetector;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * Shows a session the results of the queries that locked code creates. Hibernate has no
+ * event for a row whose entity it has already, and ignores its columns. So the entity
+ * manager that Spring has bound to the thread gets a proxy, and so do these queries.
+ */
+final class WatchedQueries implements InvocationHandler {
+
+	private static final @Nullable Field ENTITY_MANAGER = ReflectionUtils.findField(EntityManagerHolder.class,
+			"entityManager", EntityManager.class);
+
+	/**
+	 * Streams are missing, as not all drivers accept a second query while one is open.
+	 */
+	private static final Set<String> READS = Set.of("getResultList", "getSingleResult", "getSingleResultOrNull", "list",
+			"uniqueResult", "uniqueResultOptional");
+
+	private final Object target;
+
+	private final TrackedSession session;
+
+	private WatchedQueries(Object target, TrackedSession session) {
+		this.target = target;
+		this.session = session;
+	}
+
+	/**
+	 * Watch the queries of a session of the current thread, until it is closed.
+	 */
+	static void install(SessionImplementor session, TrackedSession tracked) {
+		// A native image knows only the proxies of its build
+		if (ENTITY_MANAGER == null || NativeDetector.inNativeImage()) {
+			return;
+		}
+		ReflectionUtils.makeAccessible(ENTITY_MANAGER);
+		for (Object resource : TransactionSynchronizationManager.getResourceMap().values()) {
+			if (resource.getClass() == EntityManagerHolder.class
+					&& ReflectionUtils.getField(ENTITY_MANAGER, resource) instanceof EntityManager entityManager
+					&& entityManager.isOpen() && session.equals(entityManager.getDelegate())) {
+				ReflectionUtils.setField(ENTITY_MANAGER, resource, proxy(entityManager, tracked));
+			}
+		}
+	}
+
+	private static Object proxy(Object target, TrackedSession session) {
+		ClassLoader loader = target.getClass().getClassLoader();
+		return Proxy.newProxyInstance(loader, ClassUtils.getAllInterfacesForClass(target.getClass(), loader),
+				new WatchedQueries(target, session));
+	}
+
+	@Override
+	public @Nullable Object invoke(Object proxy, Method method, @Nullable Object @Nullable [] arguments)
+			throws Throwable {
+		if (arguments != null && ReflectionUtils.isEqualsMethod(method)) {
+			return proxy == arguments[0] || this.target.equals(arguments[0]);
+		}
+		if (this.target instanceof Query query) {
+			return invokeOnQuery(query, proxy, method, arguments);
+		}
+		Object result = call(method, arguments);
+		return (result instanceof Query && !(result instanceof ProcedureCall) && this.session.runsLockedCode())
+				? proxy(result, this.session) : result;
+	}
+
+	private @Nullable Object invokeOnQuery(Query query, Object proxy, Method method,
+			@Nullable Object @Nullable [] arguments) throws Throwable {
+		if (method.getName().equals("unwrap")) {
+			// Spring Data asks any proxy for its target with null
+			return (arguments == null || arguments[0] == null) ? query : call(method, arguments);
+		}
+		if (!READS.contains(method.getName())) {
+			Object result = call(method, arguments);
+			return (result == query && method.getReturnType().isInstance(proxy)) ? proxy : result;
+		}
+		// The columns of a native query need not be those of the entity's row
+		QueryRun run = this.session.beforeQuery((query instanceof NativeQuery<?>) ? null : query);
+		if (run == null) {
+			return call(method, arguments);
+		}
+		Object result;
+		try {
+			result = call(method, arguments);
+		}
+		finally {
+			run.restoreLockModes();
+		}
+		run.refresh(result);
+		return result;
+	}
+
+	private @Nullable Object call(Method method, @Nullable Object @Nullable [] arguments) throws Throwable {
+		try {
+			return method.invoke(this.target, arguments);
+		}
+		catch (InvocationTargetException ex) {
+			throw ex.getTargetException();
+		}
+	}
+
+}

@@ -1,0 +1,350 @@
+package io.distributedlock.transaction;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
+
+import io.distributedlock.LockSpec;
+import io.distributedlock.integration.DistributedLockRegistry;
+import io.distributedlock.transaction.Baskets.Account;
+import io.distributedlock.transaction.Baskets.Address;
+import io.distributedlock.transaction.Baskets.Basket;
+import io.distributedlock.transaction.Baskets.Item;
+import io.distributedlock.transaction.Baskets.Line;
+import io.distributedlock.transaction.Baskets.Rate;
+import io.distributedlock.transaction.Baskets.Shelf;
+import io.distributedlock.transaction.Baskets.Size;
+import jakarta.persistence.Entity;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.Id;
+import jakarta.persistence.LockModeType;
+import org.hibernate.Hibernate;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.junit.jupiter.api.Test;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.dao.DataRetrievalFailureException;
+import org.springframework.dao.OptimisticLockingFailureException;
+import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.SharedEntityManagerCreator;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.support.TransactionTemplate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+/**
+ * Tests which entities a lock refreshes, and when: those that its call names, and those
+ * that its code reads again.
+ */
+class LockedReadsTests extends AbstractJpaTests {
+
+	private static final String FIRST_LINE_ONLY = "select b from Basket b join fetch b.lines l where l.id = 1";
+
+	@Test
+	void findRefreshesOneEntityOnce() {
+		inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			Rate rate = this.entities.find(Rate.class, 1L);
+			commit("update Item set stock = 50; update Rate set cents = 50");
+			assertThat(queriesOf(() -> inLock(() -> {
+				assertThat(item.stock).isEqualTo(100);
+				assertThat(this.entities.find(Item.class, 1L)).isSameAs(item);
+				this.entities.find(Item.class, 1L).stock--;
+			}))).isOne();
+			assertThat(queriesOf(() -> this.entities.find(Rate.class, 1L))).isZero();
+			assertThat(rate.cents).isEqualTo(100);
+		});
+		assertThat(column("select stock from Item")).containsExactly("49");
+	}
+
+	@Test
+	void lockThatTheTransactionKeepsRefreshesWhenItIsEnteredAgain() {
+		inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			this.entities.find(Rate.class, 1L);
+			commit("update Item set stock = 50");
+			inLock(() -> this.entities.find(Rate.class, 1L));
+			assertThat(queriesOf(() -> inLock(() -> {
+				this.entities.find(Rate.class, 1L);
+				inLock(() -> this.entities.find(Item.class, 1L).stock--);
+			}))).isOne();
+			assertThat(item.stock).isEqualTo(49);
+		});
+	}
+
+	@Test
+	void queryRefreshesOnlyWhatItReturns() {
+		commit("insert into Item (id, sku, stock) select x, 'sku', 100 from system_range(2, 30)");
+		Runnable sales = () -> {
+			List<Item> items = this.entities.createQuery("from Item order by id", Item.class).getResultList();
+			commit("update Item set stock = stock - 10 where id <= 3");
+			int first = items.get(0).stock;
+			int second = items.get(1).stock;
+			// The query, the comparison, and the two rows that have changed
+			assertThat(queriesOf(() -> inLock(
+					() -> this.entities.createQuery("from Item where sku = 'sku'", Item.class).getResultList())))
+				.isEqualTo(4);
+			assertThat(items.get(0).stock).isEqualTo(first);
+			assertThat(items.get(1).stock).isEqualTo(second - 10);
+		};
+		inTransaction(sales);
+		inView(FACTORY, (view) -> sales.run());
+	}
+
+	@Test
+	void queryLeavesTheLockModeOfOtherEntities() {
+		inTransaction(() -> {
+			Account account = this.entities.find(Account.class, 900L);
+			LockModeType mode = this.entities.getLockMode(account);
+			inLock(() -> this.entities.createQuery("from Item", Item.class).getResultList());
+			assertThat(this.entities.getLockMode(account)).isEqualTo(mode);
+		});
+	}
+
+	@Test
+	void lockingQueryRefreshesAVersion() {
+		inTransaction(() -> {
+			this.entities.find(Account.class, 900L);
+			commit("update Account set balance = 50, version = 1");
+			inLock(() -> this.entities.createQuery("from Account", Account.class)
+				.setLockMode(LockModeType.PESSIMISTIC_WRITE)
+				.getSingleResult().balance--);
+		});
+		assertThat(column("select balance from Account")).containsExactly("49");
+	}
+
+	@Test
+	void queryRefreshesSubclassesWithCompositeIds() {
+		commit("""
+				insert into Place (aisle, slot) values (1, 1), (1, 2);
+				insert into Shelf (aisle, slot, height, width) values (1, 1, 1, 1), (1, 2, 1, 1)""");
+		inTransaction(() -> {
+			this.entities.createQuery("from Shelf", Shelf.class).getResultList();
+			commit("update Shelf set width = 2");
+			inLock(() -> assertThat(this.entities.createQuery("from Shelf", Shelf.class).getResultList())
+				.extracting((shelf) -> shelf.size)
+				.containsExactly(new Size(1, 2), new Size(1, 2)));
+		});
+	}
+
+	@Test
+	void findRefreshesChildren() {
+		inTransaction(() -> {
+			Hibernate.initialize(this.entities.find(Basket.class, 1L).lines);
+			commit("update Line set amount = 10 where id = 1; insert into Line (id, amount, basket_id) values (3, 5, 1)");
+			inLock(() -> {
+				Basket basket = this.entities.find(Basket.class, 1L);
+				basket.total = basket.lines.stream().mapToInt((line) -> line.amount).sum();
+			});
+		});
+		assertThat(column("select total from Basket")).containsExactly("17");
+	}
+
+	@Test
+	void filteredCollectionStaysAsTheQueryReturnedIt(CapturedOutput output) {
+		List<Consumer<Basket>> calls = List.of((basket) -> inLock(() -> this.entities.find(Basket.class, 1L).total--),
+				(basket) -> this.locks.execute(LockSpec.of("basket", 1),
+						(lease) -> assertThat(basket.lines).hasSize(1)),
+				(basket) -> inLock(() -> assertThat(
+						this.entities.createQuery(FIRST_LINE_ONLY, Basket.class).getSingleResult().lines)
+					.hasSize(1)));
+		for (Consumer<Basket> call : calls) {
+			inTransaction(() -> {
+				Basket basket = this.entities.createQuery(FIRST_LINE_ONLY, Basket.class).getSingleResult();
+				call.accept(basket);
+				basket.lines.forEach((line) -> line.amount++);
+			});
+		}
+		assertThat(column("select amount from Line order by id")).containsExactly("4", "2");
+		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void reportsAnOutdatedEntityThatAQueryCannotRefresh(CapturedOutput output) {
+		inTransaction(() -> {
+			Hibernate.initialize(this.entities.find(Basket.class, 1L).lines);
+			commit("update Basket set total = 50; insert into Line (id, amount, basket_id) values (3, 5, 1)");
+			inLock(() -> {
+				Basket basket = this.entities.createQuery("from Basket", Basket.class).getSingleResult();
+				assertThat(output).contains("Baskets$Basket was read before the lock", "by its id");
+				assertThat(this.entities.find(Basket.class, 1L).total).isEqualTo(50);
+				assertThat(basket.lines).hasSize(3);
+			});
+		});
+	}
+
+	@Test
+	void keyNamesAnEntityByTypeAndId() {
+		inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			commit("update Item set stock = 50");
+			for (LockSpec other : List.of(LockSpec.of("basket", 1), LockSpec.of("item", 2),
+					LockSpec.of("item", "sku-a1"), LockSpec.of("item", 1, 1), LockSpec.ofKey("1"))) {
+				assertThat(queriesOf(() -> this.locks.acquire(other).release())).isZero();
+			}
+			assertThat(queriesOf(() -> this.locks.execute(LockSpec.of("item", 1), (lease) -> {
+				assertThat(item.stock).isEqualTo(50);
+				return this.entities.find(Item.class, 1L);
+			}))).isOne();
+		});
+	}
+
+	@Test
+	void namedEntityIsRefreshedIfItsCollectionsAreCurrent() {
+		inTransaction(() -> {
+			Basket basket = this.entities.find(Basket.class, 1L);
+			commit("update Basket set total = 50");
+			for (Line line : basket.lines) {
+				this.locks.execute(LockSpec.of("basket", 1), (lease) -> basket.total -= line.amount);
+			}
+		});
+		assertThat(column("select total from Basket")).containsExactly("47");
+	}
+
+	@Test
+	void namedEntityKeepsAnEmbeddableThatTheCallerHolds() {
+		inTransaction(() -> {
+			Address address = this.entities.find(Basket.class, 1L).address;
+			commit("update Basket set city = 'Bern'");
+			this.locks.acquire(LockSpec.of("basket", 1)).release();
+			address.city = "Rome";
+		});
+		assertThat(column("select city from Basket")).containsExactly("Rome");
+	}
+
+	@Test
+	void changeToAnEmbeddableThatARefreshHasReplacedFails() {
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
+			Address address = this.entities.find(Basket.class, 1L).address;
+			commit("update Basket set city = 'Bern'");
+			inLock(() -> this.entities.find(Basket.class, 1L));
+			address.city = "Rome";
+		})).withMessageContainingAll("Baskets$Basket", "'address'", "Get the value from the entity again");
+	}
+
+	@Test
+	void namingAnEntityBeginsNoSnapshot() {
+		this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+		inView(FACTORY, (view) -> {
+			this.entities.find(Item.class, 1L);
+			inTransaction(
+					() -> assertThat(queriesOf(() -> this.locks.acquire(LockSpec.of("item", 1)).release())).isZero());
+		});
+	}
+
+	@Test
+	void namedEntityWithoutATableOrARowStaysAsItIs() {
+		try (EntityManagerFactory factory = factory("none", Report.class, Item.class)) {
+			EntityManager entities = SharedEntityManagerCreator.createSharedEntityManager(factory);
+			new TransactionTemplate(new JpaTransactionManager(factory)).executeWithoutResult((status) -> {
+				Report report = (Report) entities.createNativeQuery("select 1 as id, 30 as total", Report.class)
+					.getSingleResult();
+				Item item = (Item) entities.createNativeQuery("select 7 as id, 'new' as sku, 5 as stock", Item.class)
+					.getSingleResult();
+				this.locks.acquireAll(List.of(LockSpec.of("report", 1), LockSpec.of("item", 7))).close();
+				assertThat(locked("any", () -> entities.find(Report.class, 1L))).isSameAs(report);
+				assertThat(report.total).isEqualTo(30);
+				assertThat(entities.find(Item.class, 7L)).isSameAs(item);
+			});
+		}
+	}
+
+	@Test
+	void namingAnEntityChoosesNoConnectionOfARouter() {
+		AbstractRoutingDataSource router = new AbstractRoutingDataSource() {
+
+			@Override
+			protected Object determineCurrentLookupKey() {
+				return "only";
+			}
+
+		};
+		router.setTargetDataSources(Map.of("only", POOL));
+		router.afterPropertiesSet();
+		try (EntityManagerFactory factory = factory(router, "none", Item.class)) {
+			inView(factory, (view) -> {
+				Item item = view.find(Item.class, 1L);
+				view.unwrap(SessionImplementor.class).getJdbcCoordinator().getLogicalConnection().manualDisconnect();
+				commit("update Item set stock = 50");
+				this.locks.acquire(LockSpec.of("item", 1)).release();
+				assertThat(item.stock).isEqualTo(100);
+				assertThat(POOL.getHikariPoolMXBean().getActiveConnections()).isZero();
+			});
+		}
+	}
+
+	@Test
+	void adaptersRefresh() {
+		inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			for (Lock lock : List.of(this.locks.asLock(LockSpec.of("plain")),
+					new DistributedLockRegistry(this.locks, LockSpec.of("registry")).obtain("registry"))) {
+				commit("update Item set stock = stock - 1");
+				int before = item.stock;
+				lock.lock();
+				assertThat(this.entities.find(Item.class, 1L).stock).isEqualTo(before - 1);
+				lock.unlock();
+			}
+		});
+	}
+
+	@Test
+	void loopOfLocksTakesOneQueryForEach(CapturedOutput output) {
+		commit("insert into Item (id, stock) select x, 100 from system_range(2, 200)");
+		inTransaction(() -> {
+			List<Item> items = this.entities.createQuery("from Item", Item.class).getResultList();
+			commit("update Item set stock = 99");
+			assertThat(queriesOf(() -> items
+				.forEach((item) -> this.locks.execute(LockSpec.of("item", item.id), (lease) -> item.stock--))))
+				.isEqualTo(200);
+		});
+		assertThat(column("select distinct stock from Item")).containsExactly("98");
+		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void changeUnderAnotherLockIsNotReported(CapturedOutput output) {
+		inTransaction(() -> {
+			inLock(() -> {
+				this.entities.find(Basket.class, 1L).total--;
+				this.locks.acquire(LockSpec.of("basket", 1)).release();
+			});
+			locked("next", () -> this.entities.find(Basket.class, 1L).total--);
+		});
+		assertThat(column("select total from Basket")).containsExactly("98");
+		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void failedRefreshReleasesTheLocksAtOnce() {
+		List<LockSpec> specs = List.of(LockSpec.of("item", 1).withWaitTime(Duration.ZERO),
+				LockSpec.of("other").withWaitTime(Duration.ZERO));
+		inView(FACTORY, (view) -> {
+			Item item = this.entities.find(Item.class, 1L);
+			commit("update Item set sku = 'broken'");
+			assertThatExceptionOfType(DataRetrievalFailureException.class)
+				.isThrownBy(() -> this.locks.acquire(specs.get(0)))
+				.withMessageContaining("Lock 'item::1'");
+			assertThatExceptionOfType(DataRetrievalFailureException.class)
+				.isThrownBy(() -> this.locks.acquireAll(specs));
+			assertThat(this.locks.acquireAllAsync(specs).join().isHeld()).isTrue();
+			assertThat(this.entities.find(Item.class, 1L)).isSameAs(item);
+		});
+	}
+
+	@Entity(name = "Report")
+	static class Report {
+
+		@Id
+		long id;
+
+		int total;
+
+	}
+
+}

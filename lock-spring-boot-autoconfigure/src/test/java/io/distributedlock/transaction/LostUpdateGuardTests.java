@@ -1,0 +1,192 @@
+package io.distributedlock.transaction;
+
+import java.math.BigDecimal;
+import java.sql.Timestamp;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.function.Consumer;
+
+import io.distributedlock.transaction.Baskets.Basket;
+import io.distributedlock.transaction.Baskets.Diary;
+import io.distributedlock.transaction.Baskets.Item;
+import io.distributedlock.transaction.Baskets.Line;
+import io.distributedlock.transaction.Baskets.Shop;
+import org.hibernate.Hibernate;
+import org.junit.jupiter.api.Test;
+
+import org.springframework.dao.OptimisticLockingFailureException;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+/**
+ * Tests that locked code fails if its change to an entity from before the lock would undo
+ * that of another writer, and only then.
+ */
+class LostUpdateGuardTests extends AbstractJpaTests {
+
+	private static final Instant PRECISE = Instant.parse("2027-01-05T10:00:00.123456789Z");
+
+	@Test
+	void failsWithTheEntityAndTheRemedy() {
+		for (String write : List.of("stock = 99", "sku = 'other'")) {
+			assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
+				Item item = this.entities.find(Item.class, 1L);
+				commit("update Item set " + write);
+				inLock(() -> item.stock--);
+			}))
+				.withMessageContainingAll("Baskets$Item with id '1'", "'test::any'", "Read it again inside the lock",
+						"distributed-lock.transaction.lost-update-guard");
+		}
+		assertThat(column("select sku || stock from Item")).containsExactly("other99");
+	}
+
+	@Test
+	void failsForEachKindOfWrite() {
+		for (Consumer<Item> write : List.<Consumer<Item>>of(this.entities::remove, (item) -> {
+			item.stock--;
+			this.entities.createQuery("from Item", Item.class).getResultList();
+		}, (item) -> {
+			item.stock--;
+			this.entities.find(Item.class, 1L);
+		}, (item) -> {
+			Item copy = new Item();
+			copy.id = item.id;
+			this.entities.merge(copy);
+		})) {
+			assertThatExceptionOfType(RuntimeException.class).isThrownBy(() -> inTransaction(() -> {
+				Item item = this.entities.find(Item.class, 1L);
+				commit("update Item set stock = stock + 1");
+				inLock(() -> write.accept(item));
+			})).withMessageContaining("would undo");
+		}
+		assertThat(column("select stock from Item")).containsExactly("104");
+	}
+
+	@Test
+	void failsInTheTransactionThatFollowsTheLock() {
+		inView(FACTORY, (view) -> {
+			Item item = this.entities.find(Item.class, 1L);
+			commit("update Item set stock = 50");
+			inLock(() -> item.stock--);
+			assertThatExceptionOfType(OptimisticLockingFailureException.class)
+				.isThrownBy(() -> inTransaction(() -> this.entities.merge(item)));
+		});
+	}
+
+	@Test
+	void failsIfTheCallerHasChangedTheEntityToo() {
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			item.stock--;
+			commit("update Item set stock = 50");
+			inLock(() -> item.stock--);
+		}));
+	}
+
+	@Test
+	void ignoresTheChangesOfTheCaller() {
+		inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			commit("update Item set stock = 50");
+			item.stock--;
+			assertThat(queriesOf(() -> inLock(this.entities::flush))).isOne();
+			item.stock--;
+		});
+		assertThat(column("select stock from Item")).containsExactly("98");
+	}
+
+	@Test
+	void passesWithOneQueryIfTheRowIsUnchanged() {
+		commit("insert into Shop (id, sales, sign) values (1, 0, 'open')");
+		inTransaction(() -> {
+			Line line = this.entities.find(Line.class, 1L);
+			Shop shop = this.entities.find(Shop.class, 1L);
+			inLock(() -> {
+				line.amount++;
+				shop.sales++;
+			});
+			assertThat(queriesOf(this.entities::flush)).isEqualTo(4);
+			this.entities.detach(shop);
+			inLock(() -> line.amount++);
+			assertThat(queriesOf(this.entities::flush)).isOne();
+		});
+	}
+
+	@Test
+	void dynamicUpdateFailsOnlyForItsOwnColumns() {
+		inTransaction(() -> {
+			Basket basket = this.entities.find(Basket.class, 1L);
+			commit("update Basket set city = 'Bern'");
+			inLock(() -> basket.total--);
+		});
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
+			Basket basket = this.entities.find(Basket.class, 1L);
+			commit("update Basket set total = 50");
+			basket.address.city = "Rome";
+			this.entities.flush();
+			inLock(() -> basket.total--);
+		}));
+		assertThat(column("select city || total from Basket")).containsExactly("Bern50");
+	}
+
+	@Test
+	void roundingOfTheDatabaseIsNoChange() {
+		inView(FACTORY, (view) -> {
+			Diary diary = new Diary();
+			diary.opened = PRECISE;
+			diary.due = PRECISE.atOffset(ZoneOffset.ofHours(2));
+			diary.closed = LocalDateTime.ofInstant(PRECISE, ZoneOffset.UTC);
+			diary.alarm = LocalTime.ofInstant(PRECISE, ZoneOffset.UTC);
+			diary.printed = Timestamp.from(PRECISE);
+			diary.price = new BigDecimal("1.005");
+			diary.code = "ab";
+			diary.entries.add(PRECISE);
+			inTransaction(() -> this.entities.persist(diary));
+			inLock(() -> inTransaction(() -> {
+				diary.pages++;
+				diary.entries.add(PRECISE.plusSeconds(1));
+			}));
+			assertThat(column("select entries from Diary_entries")).hasSize(2);
+			commit("update Diary set opened = dateadd(millisecond, 1, opened)");
+			assertThatExceptionOfType(OptimisticLockingFailureException.class)
+				.isThrownBy(() -> inLock(() -> inTransaction(() -> diary.pages++)));
+		});
+	}
+
+	@Test
+	void failsIfACollectionWouldLoseTheRowOfAnotherWriter() {
+		commit("insert into Diary (id, pages) values (1, 0)");
+		for (Consumer<Diary> write : List.<Consumer<Diary>>of((diary) -> diary.entries.add(PRECISE),
+				(diary) -> diary.entries.clear(), (diary) -> diary.entries = List.of(PRECISE))) {
+			assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
+				Diary diary = this.entities.find(Diary.class, 1L);
+				Hibernate.initialize(diary.entries);
+				commit("insert into Diary_entries (Diary_id, entries) values (1, now())");
+				inLock(() -> write.accept(diary));
+			}));
+		}
+		assertThat(column("select entries from Diary_entries")).hasSize(3);
+	}
+
+	@Test
+	void mapFailsOnlyForItsOwnKeys() {
+		commit("""
+				insert into Diary (id, pages) values (1, 0);
+				insert into Diary_words (Diary_id, words, words_key) values (1, 1, 'a'), (1, 1, 'b')""");
+		Consumer<String> count = (word) -> inTransaction(() -> {
+			Diary diary = this.entities.find(Diary.class, 1L);
+			Hibernate.initialize(diary.words);
+			commit("update Diary_words set words = words + 1 where words_key = 'a'");
+			inLock(() -> diary.words.merge(word, 1, Integer::sum));
+		});
+		count.accept("b");
+		count.accept("c");
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> count.accept("a"));
+		assertThat(column("select words from Diary_words order by words_key")).containsExactly("4", "2", "1");
+	}
+
+}

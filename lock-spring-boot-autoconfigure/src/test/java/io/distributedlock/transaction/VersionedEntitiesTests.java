@@ -1,0 +1,164 @@
+package io.distributedlock.transaction;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.Baskets.Account;
+import org.assertj.core.api.ThrowableAssertAlternative;
+import org.junit.jupiter.api.Test;
+
+import org.springframework.dao.OptimisticLockingFailureException;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+/**
+ * Tests that a lock advances a version only for code that has read the entity again.
+ */
+class VersionedEntitiesTests extends AbstractJpaTests {
+
+	@Test
+	void lockedCodeThatReadsAgainCanWrite() {
+		afterOtherWriter((account) -> {
+			inLock(() -> find().balance--);
+			inLock(() -> find().balance--);
+			this.entities.flush();
+			locked("next", () -> query().balance--);
+		});
+		assertThat(column("select balance || '/' || version from Account")).containsExactly("47/3");
+	}
+
+	@Test
+	void lockedCodeThatDoesNotReadAgainFailsWithTheRemedy() {
+		assertConflict((account) -> this.locks.execute(LockSpec.of("account", 900), (lease) -> account.balance--))
+			.withMessageContainingAll("Baskets$Account with id '900'", "'account::900'",
+					"Read it again inside the lock");
+	}
+
+	@Test
+	void callerFailsEvenIfItAssignsWhatTheOtherWriterHas() {
+		for (Runnable lock : List.<Runnable>of(() -> this.locks.acquire(LockSpec.of("account", 900)).release(),
+				() -> inLock(() -> assertThat(find().balance).isEqualTo(50)),
+				() -> inLock(() -> assertThat(query().balance).isEqualTo(50)))) {
+			assertConflict((account) -> {
+				lock.run();
+				account.balance = 50;
+			});
+		}
+	}
+
+	@Test
+	void callerFailsIfItAddsWhatTheOtherWriterHasAdded() {
+		assertConflict((account) -> {
+			commit("insert into Account_limits (Account_id, limits_key, limits) values (900, 'day', 5)");
+			inLock(() -> assertThat(find().limits).containsKey("day"));
+			account.limits.put("day", 5);
+		});
+	}
+
+	@Test
+	void callerThatChangesNothingCommits() {
+		afterOtherWriter((account) -> {
+			inLock(this::find);
+			assertThat(queriesOf(this.entities::flush)).isZero();
+		});
+		assertThat(column("select balance || '/' || version from Account")).containsExactly("50/1");
+	}
+
+	@Test
+	void callerFailsAfterLockedCodeHasChangedTheEntity() {
+		for (Consumer<Account> change : List.<Consumer<Account>>of((account) -> account.balance--,
+				(account) -> account.limits.put("day", 5), this.entities::remove, (account) -> {
+					this.entities.flush();
+					account.balance--;
+				}, (account) -> {
+					account.balance--;
+					locked("next", () -> find().balance--);
+				})) {
+			assertThatExceptionOfType(RuntimeException.class).isThrownBy(() -> afterOtherWriter((account) -> {
+				inLock(() -> find().balance--);
+				change.accept(account);
+			})).withMessageContainingAll("Baskets$Account", "was changed after lock 'test::");
+			assertThat(column("select balance from Account")).containsExactly("50");
+		}
+	}
+
+	@Test
+	void returnedEntityStaysCurrentButCannotBeChanged() {
+		assertConflict((account) -> {
+			locked("any", () -> Optional.of(find()));
+			assertThat(account.balance).isEqualTo(50);
+			account.balance--;
+		});
+	}
+
+	@Test
+	void callerCanWriteAfterItsOwnRefresh() {
+		afterOtherWriter((account) -> {
+			locked("any", this::find);
+			this.entities.refresh(account);
+			account.balance--;
+		});
+		assertThat(column("select balance from Account")).containsExactly("49");
+	}
+
+	@Test
+	void callerCanWriteIfNoOtherWriterHas() {
+		inTransaction(() -> {
+			Account account = find();
+			inLock(() -> find().balance--);
+			account.balance--;
+		});
+		assertThat(column("select balance from Account")).containsExactly("98");
+	}
+
+	@Test
+	void outerCodeIsTheCallerOfAnInnerLock() {
+		assertConflict((account) -> inLock(() -> {
+			locked("inner", () -> find().balance);
+			account.balance--;
+		}));
+		afterOtherWriter((account) -> inLock(() -> {
+			locked("inner", () -> find().balance--);
+			find().balance--;
+		}));
+		assertThat(column("select balance from Account")).containsExactly("48");
+	}
+
+	@Test
+	void requestFailsInALaterTransaction() {
+		inView(FACTORY, (view) -> {
+			Account account = find();
+			commit("update Account set balance = 50, version = 1");
+			inLock(() -> inTransaction(() -> find().balance--));
+			assertThatExceptionOfType(OptimisticLockingFailureException.class)
+				.isThrownBy(() -> inTransaction(() -> account.balance = 7));
+		});
+		assertThat(column("select balance from Account")).containsExactly("49");
+	}
+
+	private Account find() {
+		return this.entities.find(Account.class, 900L);
+	}
+
+	private Account query() {
+		return this.entities.createQuery("from Account", Account.class).getSingleResult();
+	}
+
+	private void afterOtherWriter(Consumer<Account> caller) {
+		commit("update Account set balance = 100");
+		inTransaction(() -> {
+			Account account = find();
+			commit("update Account set balance = 50, version = version + 1");
+			caller.accept(account);
+		});
+	}
+
+	private ThrowableAssertAlternative<OptimisticLockingFailureException> assertConflict(Consumer<Account> caller) {
+		return assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> afterOtherWriter(caller));
+	}
+
+}
