@@ -6,12 +6,16 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.store.LeaseRequest;
+import io.netty.channel.DefaultEventLoop;
+import io.netty.channel.EventLoop;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -83,6 +87,23 @@ class CommandQueueTests {
 		this.stopped = true;
 		assertThat(add().reply()).isCompletedExceptionally();
 		assertThat(add().reply()).isCompletedExceptionally();
+	}
+
+	@Test
+	void threadThatHasReadAReplySendsTheNextCommands() throws Exception {
+		EventLoop ioThread = new DefaultEventLoop();
+		try {
+			CompletableFuture<Boolean> sentThere = new CompletableFuture<>();
+			CommandQueue busy = new CommandQueue((commands) -> sentThere.complete(ioThread.inEventLoop()),
+					Runnable::run);
+			busy.callStarted(2);
+			ioThread.submit(() -> busy.callEnded(1, true)).get();
+			busy.add(List.of(command()));
+			assertThat(sentThere).succeedsWithin(Duration.ofSeconds(30)).isEqualTo(true);
+		}
+		finally {
+			ioThread.shutdownGracefully(0, 0, TimeUnit.SECONDS).get();
+		}
 	}
 
 	private List<LockCommand> addBetweenReplies(int count) {
