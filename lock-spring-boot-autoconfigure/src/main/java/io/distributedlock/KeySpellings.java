@@ -200,6 +200,15 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 		return List.copyOf(byKey.values());
 	}
 
+	/**
+	 * Return the lease of the current key alone.
+	 * @param lease a lease that may have been {@link #join joined} with others
+	 * @return its part for the current key, or the lease itself
+	 */
+	public static LockLease ofCurrentKey(LockLease lease) {
+		return (lease instanceof SpellingsLease joined) ? ofCurrentKey(joined.current()) : lease;
+	}
+
 	private static String positionOf(LockSpec spec) {
 		KeySpellings spellings = spec.spellings();
 		return (spellings != null) ? spellings.position : spec.key();

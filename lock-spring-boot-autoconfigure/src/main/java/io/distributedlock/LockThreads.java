@@ -3,10 +3,14 @@ package io.distributedlock;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 
+import reactor.core.scheduler.Schedulers;
+
+import org.springframework.util.ClassUtils;
+
 /**
- * Recognizes the threads that the locks themselves need: their timers, and those of the
- * store's client. If such a thread waited for a lock, it would hold up its own reply and
- * the renewal of all leases.
+ * Recognizes the threads that must not block. The locks themselves need their timers and
+ * the threads of the store's client: if one of them waited for a lock, it would hold up
+ * its own reply and the renewal of all leases. Project Reactor marks others.
  *
  * @since 0.1.0
  * @hidden
@@ -16,6 +20,9 @@ public final class LockThreads {
 
 	private static final Set<String> TIMERS = Set.of("distributed-lock-timer", "distributed-lock-redlock",
 			"distributed-lock-timeouts");
+
+	private static final boolean REACTOR_PRESENT = ClassUtils.isPresent("reactor.core.scheduler.Schedulers",
+			LockThreads.class.getClassLoader());
 
 	private static volatile BooleanSupplier ofClient = () -> false;
 
@@ -36,6 +43,42 @@ public final class LockThreads {
 	 */
 	public static boolean isCurrent() {
 		return TIMERS.contains(Thread.currentThread().getName()) || ofClient.getAsBoolean();
+	}
+
+	/**
+	 * Return whether the locks or Project Reactor need the current thread.
+	 * @return true if it must not block
+	 */
+	public static boolean mustNotBlock() {
+		return (REACTOR_PRESENT && Reactor.isCurrent()) || isCurrent();
+	}
+
+	/**
+	 * Refuse a blocking call on a thread that must not block.
+	 * @param key the key of the lock
+	 * @param alternative a sentence that names the alternative
+	 * @throws IllegalStateException if the current thread must not block
+	 */
+	public static void refuseToBlock(String key, String alternative) {
+		if (mustNotBlock()) {
+			String reason = isCurrent()
+					? "the locks need it for replies and renewals. Move this callback or listener to another thread"
+					: "it serves many callers (Project Reactor)";
+			throw new IllegalStateException(
+					"Lock '%s': thread '%s' must not block, as %s. %s".formatted(LockException.printable(key),
+							LockException.printable(Thread.currentThread().getName()), reason, alternative));
+		}
+	}
+
+	/**
+	 * Loaded only if Reactor is present.
+	 */
+	private static final class Reactor {
+
+		private static boolean isCurrent() {
+			return Schedulers.isInNonBlockingThread();
+		}
+
 	}
 
 }

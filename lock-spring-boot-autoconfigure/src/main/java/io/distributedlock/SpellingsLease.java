@@ -28,6 +28,10 @@ final class SpellingsLease extends ThreadBoundLease {
 		}
 	}
 
+	LockLease current() {
+		return this.current;
+	}
+
 	@Override
 	public String key() {
 		return this.current.key();

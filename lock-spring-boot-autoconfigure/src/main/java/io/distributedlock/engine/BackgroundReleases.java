@@ -137,9 +137,8 @@ final class BackgroundReleases {
 	}
 
 	private CompletionStage<Boolean> send(Pending release, long rest) {
-		return (rest > 0)
-				? StoreCalls.call(this.store, release.request.withTtl(Duration.ofNanos(rest)), LockStore::keep)
-				: StoreCalls.call(this.store, release.request, LockStore::release);
+		return (rest > 0) ? this.store.keep(release.request.withTtl(Duration.ofNanos(rest)))
+				: this.store.release(release.request);
 	}
 
 	/**

@@ -10,6 +10,7 @@ import io.distributedlock.KeySpellings;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockThreads;
 import io.distributedlock.LockedSection;
 import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.ThreadBoundLease;
@@ -51,11 +52,12 @@ final class BlockingAcquisitions {
 		}
 		LockEngine engine = this.lifecycle.engine(spec);
 		String executorTask = executorTask(section, expires(spec));
-		LeaseHandle lease = engine.reentrancy().reenter(spec);
+		boolean nested = !this.threadLeases.isEmpty();
+		LeaseHandle lease = nested ? engine.reentrancy().reenter(spec) : null;
 		boolean acquired = false;
 		if (lease == null) {
 			Waiter waiter = blockingWaiter(engine, spec);
-			lease = engine.reentrancy().awaitKept(waiter);
+			lease = nested ? engine.reentrancy().awaitKept(waiter) : null;
 			acquired = lease == null;
 			lease = acquired ? engine.waits().await(waiter) : lease;
 			if (lease == null && required) {
@@ -129,7 +131,7 @@ final class BlockingAcquisitions {
 			}
 			Runnable end = hooks.beginLockedCode(specs, acquired);
 			for (int i = 0; end != null && i < leases.size(); i++) {
-				if (leases.get(i) instanceof LeaseHandle entry) {
+				if (KeySpellings.ofCurrentKey(leases.get(i)) instanceof LeaseHandle entry) {
 					entry.setEndOfLockedCode(end);
 				}
 			}
@@ -144,7 +146,7 @@ final class BlockingAcquisitions {
 	}
 
 	private Waiter blockingWaiter(LockEngine engine, LockSpec spec) {
-		NonBlockingThreads.refuse(spec.key(),
+		LockThreads.refuseToBlock(spec.key(),
 				"Use acquireAsync, or let the @DistributedLock method return a Mono or Flux.");
 		this.lifecycle.transactionHooks().beforeAcquire(spec);
 		return engine.waits().create(spec, Thread.currentThread());

@@ -182,10 +182,9 @@ final class Contenders {
 		long sentAt = this.clock.nanoTime();
 		contender.asks(sentAt, interval(contender));
 		this.sweep.by(contender.nextCheck());
-		CompletionStage<AcquireReply> question = StoreCalls.call(this.store, contender,
-				(asked, asking) -> asked.acquire(asking.question(), asking.queueKey().waits()));
+		CompletionStage<AcquireReply> question = this.store.acquire(contender.question(), contender.queueKey().waits());
 		CompletableFuture<AcquireReply> answer = question.toCompletableFuture();
-		if (StoreCalls.isAnswered(answer)) {
+		if (answer.isDone() && !answer.isCompletedExceptionally()) {
 			requestEnded(contender, answer.join(), null, sentAt, hinted);
 			return;
 		}
@@ -379,7 +378,7 @@ final class Contenders {
 	 * store refuses the release as well, there is no point in repeating it.
 	 */
 	private void releaseAfterRefusal(Contender contender) {
-		StoreCalls.call(this.store, contender.request(), LockStore::release).whenComplete((released, failure) -> {
+		this.store.release(contender.request()).whenComplete((released, failure) -> {
 			if (failure != null && Futures.unwrapAll(failure) instanceof LockStoreUnavailableException) {
 				release(contender);
 			}
@@ -429,14 +428,12 @@ final class Contenders {
 		}
 		long sentAt = this.clock.nanoTime();
 		batch.forEach((contender) -> contender.asks(sentAt, interval(contender)));
-		StoreCalls.call(this.store, batch.stream().map(Contender::question).toList(), LockStore::recheck)
-			.whenComplete((replies, failure) -> {
-				repliesReceived(batch, replies, failure, sentAt);
-				if (due.hasNext()) {
-					this.timer.schedule(() -> askAll(due), 0);
-				}
-			})
-			.whenComplete((replies, failure) -> this.underWay.decrementAndGet());
+		this.store.recheck(batch.stream().map(Contender::question).toList()).whenComplete((replies, failure) -> {
+			repliesReceived(batch, replies, failure, sentAt);
+			if (due.hasNext()) {
+				this.timer.schedule(() -> askAll(due), 0);
+			}
+		}).whenComplete((replies, failure) -> this.underWay.decrementAndGet());
 	}
 
 	private void repliesReceived(List<Contender> batch, @Nullable List<AcquireReply> replies,

@@ -118,7 +118,7 @@ final class EngineView implements LockView {
 		if (contender == null) {
 			return CompletableFuture.completedStage(own);
 		}
-		return StoreCalls.call(this.store, waiting.key(), LockStore::inspect).thenApply((state) -> {
+		return this.store.inspect(waiting.key()).thenApply((state) -> {
 			int ahead = Math.max(state.waiters().indexOf(contender.request().owner()), 0);
 			return state.waiters().stream().limit(ahead).mapToInt(LeaseRequest::permits).reduce(own, Math::min);
 		}).exceptionally((failure) -> own);

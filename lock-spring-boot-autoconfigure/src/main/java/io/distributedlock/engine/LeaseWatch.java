@@ -287,7 +287,7 @@ final class LeaseWatch {
 	 * would last for its whole time to live. So the store is told of the release again.
 	 */
 	CompletionStage<List<RenewReply>> renewOrLose(List<HeldLease> batch, List<LeaseRequest> requests) {
-		return StoreCalls.call(this.store, requests, LockStore::renew).whenComplete((replies, failure) -> {
+		return this.store.renew(requests).whenComplete((replies, failure) -> {
 			for (int i = 0; i < batch.size(); i++) {
 				HeldLease lease = batch.get(i);
 				HeldLease last = lease.latest();
@@ -396,7 +396,7 @@ final class LeaseWatch {
 			return;
 		}
 		List<LeaseRequest> question = List.of(request.withTtl(NOT_RENEWED));
-		StoreCalls.call(this.store, question, LockStore::renew).whenComplete((replies, failure) -> {
+		this.store.renew(question).whenComplete((replies, failure) -> {
 			if (failure == null && replies.get(0) == RenewReply.LOST) {
 				loseOwner(queueKey, owner, reason);
 			}

@@ -17,6 +17,7 @@ import io.distributedlock.LockException;
 import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.LockThreads;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.internal.Futures;
@@ -137,7 +138,7 @@ final class Leases {
 			return true;
 		}
 		CompletionStage<Void> check = this.watch.check(List.of(lease));
-		if (!NonBlockingThreads.isCurrent()) {
+		if (!LockThreads.mustNotBlock()) {
 			await(check.toCompletableFuture());
 		}
 		return lease.isHeld(this.clock.nanoTime()) && lease.isTrusted(this.clock);
@@ -199,7 +200,7 @@ final class Leases {
 	 */
 	boolean extend(HeldLease lease, Duration ttl) {
 		LockSpec.checkTtl(ttl);
-		NonBlockingThreads.refuse(lease.key(), "Extend the lease on another thread.");
+		LockThreads.refuseToBlock(lease.key(), "Extend the lease on another thread.");
 		long sentAt = this.clock.nanoTime();
 		if (!lease.isExtensibleTo(ttl, sentAt)) {
 			return false;
@@ -293,7 +294,7 @@ final class Leases {
 		}
 		CompletableFuture<Void> writes = writesUnder(lease);
 		if (writes != null) {
-			if (NonBlockingThreads.isCurrent()) {
+			if (LockThreads.mustNotBlock()) {
 				endAfter(writes, lease);
 				return ReleaseOutcome.UNCONFIRMED;
 			}
@@ -301,7 +302,7 @@ final class Leases {
 		}
 		Ending ending = endLease(lease, true);
 		CompletableFuture<Boolean> answer = tellStore(lease, ending).toCompletableFuture();
-		if (isToBeAwaited(ending) && !NonBlockingThreads.isCurrent()) {
+		if (isToBeAwaited(ending) && !LockThreads.mustNotBlock()) {
 			await(answer);
 			return report(lease, ending, answer);
 		}
@@ -482,10 +483,10 @@ final class Leases {
 			return NOT_ASKED;
 		}
 		CompletionStage<Boolean> call = (ending == Ending.KEPT)
-				? StoreCalls.call(this.store, lease.keepRequest(this.clock.nanoTime()), LockStore::keep)
-				: StoreCalls.call(this.store, lease.releaseRequest(), LockStore::release);
+				? this.store.keep(lease.keepRequest(this.clock.nanoTime()))
+				: this.store.release(lease.releaseRequest());
 		CompletableFuture<Boolean> answer = call.toCompletableFuture();
-		if (StoreCalls.isAnswered(answer)) {
+		if (answer.isDone() && !answer.isCompletedExceptionally()) {
 			warnIfEndedEarly(lease, ending, answer.join());
 		}
 		else {
@@ -603,7 +604,7 @@ final class Leases {
 			// A later answer is ignored: the release is repeated in the background
 			answer.completeExceptionally(new TimeoutException());
 		}
-		if (!StoreCalls.isAnswered(answer)) {
+		if (!answer.isDone() || answer.isCompletedExceptionally()) {
 			return this.listeners.ended(lease, ReleaseOutcome.UNCONFIRMED);
 		}
 		return this.listeners.ended(lease, answer.join() ? ending.outcome : ReleaseOutcome.LOST);

@@ -183,7 +183,7 @@ final class LockEngine implements StoreListener {
 	CompletionStage<Void> probe() {
 		LeaseRequest request = new LeaseRequest("distributed-lock-probe:" + instance(), this.ownerTokens.next(),
 				this.settings.ttl());
-		return StoreCalls.call(this.store, request, (asked, probe) -> asked.acquire(probe, false))
+		return this.store.acquire(request, false)
 			.thenCompose((reply) -> this.store.release(request))
 			.<Void>thenApply((released) -> null)
 			.whenComplete((ignored, failure) -> {

@@ -20,6 +20,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockThreads;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.store.FormerKeysStore;
 import io.distributedlock.store.LockState;
@@ -268,7 +269,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	@Override
 	public LockInfo inspect(LockSpec spec) {
 		LockEngine engine = this.lifecycle.engine(spec);
-		NonBlockingThreads.refuse(spec.key(), "Inspect the lock on another thread.");
+		LockThreads.refuseToBlock(spec.key(), "Inspect the lock on another thread.");
 		return engine.callers().inspect(spec.key());
 	}
 

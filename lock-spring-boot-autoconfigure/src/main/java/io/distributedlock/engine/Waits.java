@@ -216,7 +216,7 @@ final class Waits implements Contenders.Listener {
 				? new LockAlreadyHeldException(waiter.key()) : new LockInterruptedException(waiter.key())));
 		waiter.whenEnded(() -> {
 			cancelPhaseEnd(future);
-			boolean granted = StoreCalls.isAnswered(waiter) && waiter.join() != null;
+			boolean granted = waiter.isDone() && !waiter.isCompletedExceptionally() && waiter.join() != null;
 			(granted ? this.completions : this.refusals).execute(() -> complete(future, waiter));
 		});
 		if (waiter.isOverdue(this.clock.nanoTime())) {
@@ -265,7 +265,8 @@ final class Waits implements Contenders.Listener {
 	 * @return the entry, or null if there is no lease so far
 	 */
 	@Nullable LeaseHandle accept(Waiter waiter) {
-		HeldLease lease = (StoreCalls.isAnswered(waiter) && !this.queues.isClosed()) ? waiter.join() : null;
+		HeldLease lease = (waiter.isDone() && !waiter.isCompletedExceptionally() && !this.queues.isClosed())
+				? waiter.join() : null;
 		if (lease == null) {
 			return null;
 		}

@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Shows the engine one lock where the store has several keys: the current one, and those
  * under which earlier versions hold the same lock. Requests without a
- * {@link FormerKeysClaim} go to the store unchanged.
+ * {@link FormerKeysClaim} go to the store unchanged. A store may throw its exceptions,
+ * but the engine gets them as failed stages.
  * <p>
  * {@link #inspect} and {@link #forceRelease} get only the current key. The former keys
  * come from the {@link FormerKeysTokens token of the holder}, or, as earlier versions
@@ -51,20 +52,34 @@ public final class FormerKeysStore implements LockStore {
 
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
-		FormerKeysClaim claim = request.formerKeys();
-		if (claim == null) {
-			return this.store.acquire(request, enqueue);
-		}
-		return new FormerKeysRequest(this.store, request, claim).acquire(enqueue, enqueue).thenApply((reply) -> {
-			if (reply instanceof AcquireReply.Busy) {
-				remember(request.key(), claim.keys());
+		try {
+			FormerKeysClaim claim = request.formerKeys();
+			if (claim == null) {
+				return this.store.acquire(request, enqueue);
 			}
-			return reply;
-		});
+			return new FormerKeysRequest(this.store, request, claim).acquire(enqueue, enqueue).thenApply((reply) -> {
+				if (reply instanceof AcquireReply.Busy) {
+					remember(request.key(), claim.keys());
+				}
+				return reply;
+			});
+		}
+		catch (RuntimeException ex) {
+			return CompletableFuture.failedStage(ex);
+		}
 	}
 
 	@Override
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
+		try {
+			return recheckAll(requests);
+		}
+		catch (RuntimeException ex) {
+			return CompletableFuture.failedStage(ex);
+		}
+	}
+
+	private CompletionStage<List<AcquireReply>> recheckAll(List<LeaseRequest> requests) {
 		List<LeaseRequest> plain = requests.stream().filter((request) -> request.formerKeys() == null).toList();
 		if (plain.size() == requests.size()) {
 			return this.store.recheck(requests);
@@ -83,6 +98,15 @@ public final class FormerKeysStore implements LockStore {
 
 	@Override
 	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
+		try {
+			return renewAll(requests);
+		}
+		catch (RuntimeException ex) {
+			return CompletableFuture.failedStage(ex);
+		}
+	}
+
+	private CompletionStage<List<RenewReply>> renewAll(List<LeaseRequest> requests) {
 		if (requests.stream().allMatch((request) -> request.formerKeys() == null)) {
 			return this.store.renew(requests);
 		}
@@ -109,22 +133,39 @@ public final class FormerKeysStore implements LockStore {
 
 	@Override
 	public CompletionStage<Boolean> release(LeaseRequest request) {
-		FormerKeysClaim claim = request.formerKeys();
-		return (claim != null) ? new FormerKeysRequest(this.store, request, claim).release()
-				: this.store.release(request);
+		try {
+			FormerKeysClaim claim = request.formerKeys();
+			return (claim != null) ? new FormerKeysRequest(this.store, request, claim).release()
+					: this.store.release(request);
+		}
+		catch (RuntimeException ex) {
+			return CompletableFuture.failedStage(ex);
+		}
 	}
 
 	@Override
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
-		FormerKeysClaim claim = request.formerKeys();
-		return (claim != null) ? new FormerKeysRequest(this.store, request, claim).keep() : this.store.keep(request);
+		try {
+			FormerKeysClaim claim = request.formerKeys();
+			return (claim != null) ? new FormerKeysRequest(this.store, request, claim).keep()
+					: this.store.keep(request);
+		}
+		catch (RuntimeException ex) {
+			return CompletableFuture.failedStage(ex);
+		}
 	}
 
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
-		CompletionStage<LockState> current = this.store.inspect(key);
-		List<String> formerKeys = remembered(key);
-		return formerKeys.isEmpty() ? current : current.thenCombine(inspectHeld(formerKeys), FormerKeysStore::orFormer);
+		try {
+			CompletionStage<LockState> current = this.store.inspect(key);
+			List<String> formerKeys = remembered(key);
+			return formerKeys.isEmpty() ? current
+					: current.thenCombine(inspectHeld(formerKeys), FormerKeysStore::orFormer);
+		}
+		catch (RuntimeException ex) {
+			return CompletableFuture.failedStage(ex);
+		}
 	}
 
 	/**
