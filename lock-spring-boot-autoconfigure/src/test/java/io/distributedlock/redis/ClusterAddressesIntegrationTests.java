@@ -6,7 +6,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.LockSpec;
@@ -90,9 +89,15 @@ class ClusterAddressesIntegrationTests {
 	}
 
 	private void move(List<RedisServerProcess> nodes) {
+		this.proxies.forEach((node, former) -> {
+			if (nodes.contains(node)) {
+				former.refuse();
+				former.reset();
+			}
+		});
 		for (RedisServerProcess node : nodes) {
 			FaultProxy proxy = proxy(node);
-			Optional.ofNullable(this.proxies.put(node, proxy)).ifPresent(FaultProxy::refuse);
+			this.proxies.put(node, proxy);
 			node.cli("CONFIG", "SET", "cluster-announce-port", Integer.toString(proxy.port()));
 		}
 		this.proxies.forEach((moved, proxy) -> Awaitility.await()

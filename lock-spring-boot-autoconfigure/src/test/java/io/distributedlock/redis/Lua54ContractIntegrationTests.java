@@ -4,9 +4,15 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
+import io.distributedlock.LockLease;
+import io.distributedlock.LockMode;
+import io.distributedlock.LockSpec;
+import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.contract.AbstractLockStoreContract;
-import io.distributedlock.contract.AbstractSharedLockStoreContract;
+import io.distributedlock.engine.LockSettings;
+import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.redis.redlock.NodeSettings;
 import io.distributedlock.redis.redlock.RedlockLockStore;
 import io.distributedlock.redis.redlock.RedlockSettings;
@@ -19,6 +25,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -56,6 +64,28 @@ class Lua54ContractIntegrationTests {
 		}
 	}
 
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void readersShareALockAndHandItToAWriter(boolean redlock) {
+		LockTemplate locks = new LockTemplate(redlock ? quorum() : store(), LockSettings.defaults());
+		locks.start();
+		try {
+			LockSpec write = LockSpec.of("k").withWaitTime(Duration.ofSeconds(30));
+			LockSpec read = write.withMode(LockMode.SHARED);
+			LockLease first = locks.acquireAsync(read).join();
+			LockLease second = locks.acquireAsync(read.withMinHold(Duration.ofMillis(300))).join();
+			CompletableFuture<LockLease> writer = locks.acquireAsync(write);
+			first.extend(Duration.ofMinutes(1));
+			assertThat(second.release()).isIn(ReleaseOutcome.KEPT, ReleaseOutcome.RELEASED);
+			assertThat(writer).isNotDone();
+			assertThat(first.release()).isEqualTo(ReleaseOutcome.RELEASED);
+			assertThat(writer.join().fencingToken()).isGreaterThan(second.fencingToken());
+		}
+		finally {
+			locks.stop();
+		}
+	}
+
 	private LockStore store() {
 		return this.stores.store(TestStores.standalone(this.servers.get(0)));
 	}
@@ -68,16 +98,6 @@ class Lua54ContractIntegrationTests {
 
 	@Nested
 	class Store extends AbstractLockStoreContract {
-
-		@Override
-		protected LockStore createStore() {
-			return store();
-		}
-
-	}
-
-	@Nested
-	class SharedStore extends AbstractSharedLockStoreContract {
 
 		@Override
 		protected LockStore createStore() {

@@ -66,6 +66,7 @@ class OneAddressIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void connectionThatWaitsForReplicasFollowsTheCommands() {
 		RedisServerProcess retired = replicated().master();
 		MovableAddress address = new MovableAddress(retired);
@@ -121,8 +122,9 @@ class OneAddressIntegrationTests {
 
 	@Test
 	void replicaIsNotLeftUnlessTheApplicationDoesSo() {
-		ReplicatedRedis redis = replicated();
-		LockStore store = start(this.stores.store(TestStores.standalone(redis.replica())), false);
+		RedisServerProcess replica = server();
+		replica.cli("REPLICAOF", replica.host(), Integer.toString(server().port()));
+		LockStore store = start(this.stores.store(TestStores.standalone(replica)), false);
 		await().untilAsserted(
 				() -> assertThatException().isThrownBy(() -> store.acquire(REQUEST, false).toCompletableFuture().join())
 					.withMessageContainingAll("READONLY", "name the primary"));
