@@ -106,8 +106,7 @@ class LogMessagesTests {
 	}
 
 	private static List<String> documented() throws IOException {
-		String document = Files.readString(DOCUMENT);
-		String log = document.substring(document.indexOf("\n## Log\n"), document.indexOf("\n## Shutdown\n"));
+		String log = Files.readString(DOCUMENT);
 		return log.lines().map(ROW::matcher).filter(Matcher::matches).map((row) -> row.group(1)).toList();
 	}
 

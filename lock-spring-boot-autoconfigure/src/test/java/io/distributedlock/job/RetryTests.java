@@ -25,8 +25,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
 import org.springframework.boot.test.system.CapturedOutput;
@@ -74,23 +72,23 @@ class RetryTests {
 		this.instances.forEach(GenericApplicationContext::close);
 	}
 
-	@ParameterizedTest
-	@ValueSource(strings = { "daily", "hourly", "delayed", "async", "reactive" })
-	void oneOfTwoInstancesRunsTheJobWhenTheStoreIsBack(String job) {
+	@Test
+	void oneOfTwoInstancesRunsEachKindOfJobWhenTheStoreIsBack() {
+		List<String> jobs = List.of("daily", "hourly", "delayed", "async", "reactive");
 		List<ManualScheduler> schedulers = List.of(start(), start());
 		this.now = SIX;
 		this.down = true;
-		schedulers.forEach((scheduler) -> catchThrowable(() -> scheduler.fire(job)));
-		patiently().until(() -> this.failures.get() == 2);
+		jobs.forEach((job) -> schedulers.forEach((scheduler) -> catchThrowable(() -> scheduler.fire(job))));
+		patiently().until(() -> this.failures.get() == 2 * jobs.size());
 		this.down = false;
-		List<ManualScheduler.Entry> retries = schedulers.stream()
-			.map((scheduler) -> awaitRetry(scheduler, job))
-			.toList();
-		retries.get(0).fire();
-		patiently().until(() -> JobApplication.status(this.instances.get(0), job).outcome().equals("succeeded"));
-		retries.get(1).fire();
-		patiently().until(() -> this.failures.get() == 3);
-		assertThat(this.runs).containsExactly(job);
+		for (String job : jobs) {
+			List<ManualScheduler.Entry> retries = schedulers.stream().map((each) -> awaitRetry(each, job)).toList();
+			retries.get(0).fire();
+			patiently().until(() -> JobApplication.status(this.instances.get(0), job).outcome().equals("succeeded"));
+			retries.get(1).fire();
+		}
+		patiently().until(() -> this.failures.get() == 3 * jobs.size());
+		assertThat(this.runs).isEqualTo(jobs);
 	}
 
 	@Test
