@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 
 import jakarta.persistence.AttributeConverter;
 import jakarta.persistence.Basic;
@@ -296,6 +297,36 @@ final class Baskets {
 
 		@ElementCollection
 		Map<String, Integer> words = new HashMap<>();
+
+	}
+
+	@Entity(name = "Safe")
+	static class Safe {
+
+		@Id
+		long id;
+
+		int coins;
+
+		@Convert(converter = SaltingConverter.class)
+		Sign code;
+
+	}
+
+	/**
+	 * Stores the same value differently each time, as encryption does.
+	 */
+	public static class SaltingConverter extends SignConverter {
+
+		@Override
+		public String convertToDatabaseColumn(Sign sign) {
+			return UUID.randomUUID() + ":" + sign.text;
+		}
+
+		@Override
+		public Sign convertToEntityAttribute(String text) {
+			return super.convertToEntityAttribute(text.substring(text.indexOf(':') + 1));
+		}
 
 	}
 

@@ -13,6 +13,7 @@ import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Diary;
 import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Baskets.Line;
+import io.distributedlock.transaction.Baskets.Safe;
 import io.distributedlock.transaction.Baskets.Shop;
 import org.hibernate.Hibernate;
 import org.junit.jupiter.api.Test;
@@ -155,6 +156,21 @@ class LostUpdateGuardTests extends AbstractJpaTests {
 			assertThatExceptionOfType(OptimisticLockingFailureException.class)
 				.isThrownBy(() -> inLock(() -> inTransaction(() -> diary.pages++)));
 		});
+	}
+
+	@Test
+	void valueThatCannotBeComparedIsNoChange() {
+		commit("merge into Safe (id, coins, code) values (1, 0, 'salt:1234')");
+		inTransaction(() -> {
+			Safe safe = this.entities.find(Safe.class, 1L);
+			inLock(() -> assertThat(safe.coins).isZero());
+			assertThat(queriesOf(this.entities::flush)).as("only Hibernate's own update").isOne();
+		});
+		inTransaction(() -> {
+			Safe safe = this.entities.find(Safe.class, 1L);
+			inLock(() -> safe.coins++);
+		});
+		assertThat(column("select coins from Safe")).containsExactly("1");
 	}
 
 	@Test

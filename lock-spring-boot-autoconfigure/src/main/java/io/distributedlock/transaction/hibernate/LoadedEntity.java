@@ -106,6 +106,29 @@ final class LoadedEntity {
 				&& Hibernate.isInitialized(entity) && !entry.getPersister().canUseReferenceCacheEntries();
 	}
 
+	/**
+	 * Return whether an entity has no changes, if that is plain to see. This runs for all
+	 * entities with each lock, and spares most of them a full inspection.
+	 */
+	static boolean isPlainlyUnchanged(Object entity, EntityEntry entry) {
+		Object[] stored = entry.getLoadedState();
+		if (stored == null) {
+			return false;
+		}
+		Object[] values = entry.getPersister().getValues(entity);
+		Type[] types = entry.getPersister().getPropertyTypes();
+		for (int i = 0; i < values.length; i++) {
+			Object value = values[i];
+			boolean same = (value == stored[i]) || (value instanceof Number && value.equals(stored[i]));
+			boolean hasContent = (value instanceof PersistentCollection<?> collection) ? collection.wasInitialized()
+					: value != null && (types[i].isComponentType() || types[i].isCollectionType());
+			if (!same || hasContent) {
+				return false;
+			}
+		}
+		return true;
+	}
+
 	private void findCollections(Type type, @Nullable Object value) {
 		if (value == null || value == UNFETCHED) {
 			return;
@@ -198,8 +221,9 @@ final class LoadedEntity {
 
 	/**
 	 * Return copies of what the next flush will write, by attribute or collection.
+	 * @param known an earlier result
 	 */
-	Map<Object, Object> changes() {
+	Map<Object, Object> changes(Map<Object, Object> known) {
 		if (!this.attributeChanged && this.changedCollections.isEmpty()) {
 			return Map.of();
 		}
@@ -207,7 +231,10 @@ final class LoadedEntity {
 		for (int i = 0; i < this.types.length; i++) {
 			if ((this.persister.getPropertyUpdateability()[i] || this.types[i].isCollectionType())
 					&& !isSame(this.types[i], this.stored[i], this.values[i])) {
-				changes.put(i, value(this.types[i], this.values[i]).copy());
+				List<Object> copy = value(this.types[i], this.values[i]).copy();
+				if (copy.equals(known.get(i)) || isComparable(i)) {
+					changes.put(i, copy);
+				}
 			}
 		}
 		for (LoadedCollection collection : this.changedCollections) {
@@ -216,6 +243,16 @@ final class LoadedEntity {
 			}
 		}
 		return changes;
+	}
+
+	/**
+	 * Return whether two copies of an attribute are equal. If they are not, as with a
+	 * converter that encrypts a class without {@code equals}, a difference proves
+	 * nothing.
+	 */
+	private boolean isComparable(int attribute) {
+		return value(this.types[attribute], this.persister.getValue(this.entity, attribute)).copy()
+			.equals(value(this.types[attribute], this.persister.getValue(this.entity, attribute)).copy());
 	}
 
 	/**
@@ -259,7 +296,7 @@ final class LoadedEntity {
 			row.stored[attribute] = row.fetch(attribute);
 		}
 		return value(this.types[attribute], this.stored[attribute])
-			.isStoredAs(value(this.types[attribute], row.stored[attribute]));
+			.isStoredAs(value(this.types[attribute], row.stored[attribute])) || !isComparable(attribute);
 	}
 
 	private @Nullable Object fetch(int attribute) {

@@ -19,7 +19,7 @@ final class TrackedEntities {
 
 	private final SessionImplementor session;
 
-	private IdentityHashMap<Object, TrackedEntity> byInstance = new IdentityHashMap<>();
+	private final IdentityHashMap<Object, TrackedEntity> byInstance = new IdentityHashMap<>();
 
 	private List<TrackedEntity> inOrder = new ArrayList<>();
 
@@ -47,18 +47,20 @@ final class TrackedEntities {
 	void noteChanges(@Nullable LockedCode code) {
 		Map.Entry<Object, EntityEntry>[] entries = this.session.getPersistenceContextInternal()
 			.reentrantSafeEntityEntries();
-		IdentityHashMap<Object, TrackedEntity> instances = new IdentityHashMap<>(entries.length);
 		List<TrackedEntity> ordered = new ArrayList<>(entries.length);
 		for (Map.Entry<Object, EntityEntry> each : entries) {
 			TrackedEntity entity = this.byInstance.get(each.getKey());
 			if (entity == null || !entity.has(each.getValue())) {
 				entity = new TrackedEntity(this.session, each.getKey(), each.getValue(), this.locks);
+				this.byInstance.put(each.getKey(), entity);
 			}
-			instances.put(each.getKey(), entity);
 			ordered.add(entity);
 			entity.noteChanges(code);
 		}
-		this.byInstance = instances;
+		if (this.byInstance.size() > ordered.size()) {
+			this.byInstance.clear();
+			ordered.forEach((entity) -> this.byInstance.put(entity.instance(), entity));
+		}
 		this.inOrder = ordered;
 	}
 

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
+import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -116,9 +117,11 @@ final class TrackedEntity {
 	 * @param code the locked code, or null for the code of its callers
 	 */
 	void noteChanges(@Nullable LockedCode code) {
-		Map<Object, Object> current = LoadedEntity.hasRow(this.session, this.instance, this.entry) ? inspect().changes()
-				: Map.of();
-		if (!this.changes.entrySet().containsAll(current.entrySet())) {
+		boolean mayHaveChanges = Hibernate.isInitialized(this.instance)
+				&& !LoadedEntity.isPlainlyUnchanged(this.instance, this.entry)
+				&& LoadedEntity.hasRow(this.session, this.instance, this.entry);
+		Map<Object, Object> current = mayHaveChanges ? inspect().changes(this.changes) : Map.of();
+		if (!current.isEmpty() && !this.changes.entrySet().containsAll(current.entrySet())) {
 			noteChange(code);
 		}
 		setChanges(current);
@@ -142,7 +145,7 @@ final class TrackedEntity {
 	 * Accept what a flush and its callbacks have done to the entity.
 	 */
 	void flushed() {
-		setChanges(inspect().changes());
+		setChanges(inspect().changes(this.changes));
 	}
 
 	private void setChanges(Map<Object, Object> current) {

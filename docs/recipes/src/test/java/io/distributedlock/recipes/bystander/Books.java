@@ -102,7 +102,7 @@ final class Books {
 	 */
 	@Entity(name = "cheap")
 	@Immutable
-	@Subselect("select row_number() over (order by id) as id, id as line_id from line where price < 12")
+	@Subselect("select row_number() over (order by l.id) as id, l.id as line_id from line l where l.price < 12")
 	static class Cheap {
 
 		@Id

@@ -93,7 +93,7 @@ class JpaProgramsIntegrationTests {
 			AtomicInteger points = new AtomicInteger();
 			List<String> without = new Program(this.bank, seed, points::incrementAndGet).run();
 			Random random = new Random(seed);
-			AtomicInteger untilLock = new AtomicInteger(random.nextInt(points.get()));
+			AtomicInteger untilLock = new AtomicInteger(random.nextInt(Math.max(points.get(), 1)));
 			List<String> with = new Program(this.bank, seed, () -> {
 				// One lock is certain, and more may follow it
 				int remaining = untilLock.getAndDecrement();
