@@ -33,7 +33,7 @@ final class FormerKeysTokens {
 	static String naming(String owner, List<String> formerKeys) {
 		StringBuilder names = new StringBuilder("=");
 		for (String key : formerKeys) {
-			if (key.length() < MAX_LENGTH && key.chars().noneMatch((each) -> Character.isSurrogate((char) each))) {
+			if (key.length() < MAX_LENGTH && !hasSurrogate(key)) {
 				String name = Base64.getUrlEncoder()
 					.withoutPadding()
 					.encodeToString(key.getBytes(StandardCharsets.UTF_8));
@@ -43,6 +43,18 @@ final class FormerKeysTokens {
 			}
 		}
 		return append(owner, names.toString());
+	}
+
+	/**
+	 * Half a character would come back from UTF-8 as another key.
+	 */
+	private static boolean hasSurrogate(String key) {
+		for (int i = 0; i < key.length(); i++) {
+			if (Character.isSurrogate(key.charAt(i))) {
+				return true;
+			}
+		}
+		return false;
 	}
 
 	static String forFormerKey(String owner, int round, int index) {

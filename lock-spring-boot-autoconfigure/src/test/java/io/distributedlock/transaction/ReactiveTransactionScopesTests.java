@@ -73,6 +73,20 @@ class ReactiveTransactionScopesTests {
 	}
 
 	@Test
+	void callsOfOneTransactionAddAndShareFormerKeys() {
+		run((locked, transaction) -> {
+			String[] keys = { "room::a-b-7", "room::a\\-b-7", "room::aB-7", "room::a-c-7", "room::a\\-c-7" };
+			// Earlier versions take aB-7 between the two spellings of the others
+			Mono<List<String>> body = locked.rooms(List.of("a-b"), 7)
+				.then(locked.rooms(List.of("a-b", "a-c", "aB"), 7))
+				.then(locked.rooms(List.of("a-c"), 7))
+				.then(locked.held(keys));
+			assertThat(transaction.transactional(body).block()).containsExactly(keys);
+			assertThat(locked.held(keys).block()).isEmpty();
+		});
+	}
+
+	@Test
 	void parallelSubscriptionsInOneTransactionHaveTheLockOneAfterTheOther() {
 		run((locked, transaction) -> {
 			Flux<Long> body = Flux.range(0, 20).flatMap((i) -> locked.observed());
@@ -256,6 +270,11 @@ class ReactiveTransactionScopesTests {
 
 		RecordingTransactions transactions() {
 			return this.transactions;
+		}
+
+		@DistributedLock(name = "room", key = "#days.![#this + '-' + #room]", waitTime = "0")
+		Mono<Void> rooms(List<String> days, int room) {
+			return Mono.empty();
 		}
 
 		@DistributedLock(name = "one", waitTime = "1s")

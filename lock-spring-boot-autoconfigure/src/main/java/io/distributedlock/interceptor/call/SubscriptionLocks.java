@@ -147,6 +147,10 @@ final class SubscriptionLocks {
 		for (LockSpec spec : (this.scope != null) ? KeySpellings.inOrder(this.call.specs()) : this.call.specs()) {
 			parts(spec).forEach((part) -> this.specs.merge(part.key(), part, KeySpellings::merge));
 		}
+		// An earlier subscription may hold a separate former key with its current one
+		for (String key : this.specs.values().stream().flatMap((spec) -> spec.formerKeys().stream()).toList()) {
+			this.specs.computeIfPresent(key, (same, spec) -> spec.isAuxiliary() ? null : spec);
+		}
 		for (LockSpec spec : this.specs.values()) {
 			ReactiveHold around = around(spec);
 			if (around != null) {
