@@ -6,7 +6,7 @@ import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watches callers that have to wait. A call that gets its lock at once reaches no
+ * Watches callers that have to wait. A call that has its lock to itself reaches no
  * watcher, and a caller without a thread causes only a {@link #sweep()}.
  * <p>
  * Only {@link #mustStepBack} may block. An exception is logged, and the wait continues.
