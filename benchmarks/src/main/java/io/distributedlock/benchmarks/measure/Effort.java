@@ -45,7 +45,7 @@ public record Effort(int rounds, int longRounds, Duration warmUp, int firstWarmU
 	 */
 	public static Effort headline() {
 		Effort standard = standard();
-		return new Effort(5, 5, Duration.ofSeconds(4), 5, standard.watch, Duration.ofMillis(700), standard.handOvers,
+		return new Effort(5, 5, Duration.ofSeconds(3), 7, standard.watch, Duration.ofMillis(600), standard.handOvers,
 				standard.idle, standard.renewedTtl, standard.churn);
 	}
 
