@@ -52,6 +52,11 @@ final class ExecutorTask {
 	}
 
 	private static boolean onlyDispatches(StackFrame frame) {
+		// Later JDKs call the task of a ForkJoinPool from a method 'compute' of an
+		// adapter
+		if (frame.getClassName().startsWith(CONCURRENT + "ForkJoinTask$")) {
+			return true;
+		}
 		return isConcurrent(frame) ? DISPATCH.contains(frame.getMethodName())
 				: SPRING_WRAPPERS.contains(frame.getClassName());
 	}
