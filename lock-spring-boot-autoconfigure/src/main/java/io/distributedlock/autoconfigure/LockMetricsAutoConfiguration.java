@@ -69,10 +69,13 @@ public final class LockMetricsAutoConfiguration {
 		return new JobMeters(jobs);
 	}
 
+	/**
+	 * Return the meter, or null if a test has replaced the locks by a mock.
+	 */
 	@Bean
 	@ConditionalOnBean(ThreadGuard.class)
-	ThreadGuardMeters distributedLockThreadGuardMeters(ThreadGuard guard) {
-		return new ThreadGuardMeters(guard);
+	@Nullable ThreadGuardMeters distributedLockThreadGuardMeters(ThreadGuard guard, ObjectProvider<LockTemplate> locks) {
+		return (locks.getIfAvailable() != null) ? new ThreadGuardMeters(guard) : null;
 	}
 
 	@Configuration(proxyBeanMethods = false)
