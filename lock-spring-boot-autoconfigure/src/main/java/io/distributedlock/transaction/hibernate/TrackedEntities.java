@@ -82,7 +82,10 @@ final class TrackedEntities {
 	 * Return a listed entity, unless the application has detached or refreshed it since.
 	 */
 	@Nullable TrackedEntity known(@Nullable Object instance) {
-		TrackedEntity entity = (instance != null) ? this.byInstance.get(instance) : null;
+		if (instance == null) {
+			return null;
+		}
+		TrackedEntity entity = this.byInstance.get(instance);
 		return (entity != null && entity.has(this.session.getPersistenceContextInternal().getEntry(instance))) ? entity
 				: null;
 	}
