@@ -1,10 +1,16 @@
 package io.distributedlock;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Clock;
+import java.util.ArrayList;
 import java.util.Date;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaAccess;
@@ -38,6 +44,7 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.methods;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noMethods;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Tests for the structure of the main code.
@@ -262,6 +269,36 @@ class ArchitectureTests {
 
 	@ArchTest
 	static final ArchRule packagesAreNullMarked = classes().should(resideInANullMarkedPackage());
+
+	@ArchTest
+	static void everyReachIntoOtherLibrariesIsListed(JavaClasses classes) throws IOException {
+		List<Reach> listed = Reach.listed();
+		List<String> unlisted = new ArrayList<>();
+		Reach.KINDS.forEach((kind, reaches) -> classes.stream()
+			.filter(reaches)
+			.filter((type) -> listed.stream()
+				.filter((reach) -> reach.kind().equals(kind))
+				.flatMap((reach) -> reach.places().stream())
+				.noneMatch((place) -> Reach.isAt(place, type)))
+			.forEach((type) -> unlisted.add(kind + " in " + type.getName())));
+		assertThat(unlisted).as("reaches to avoid, or to add to 'Internals of other libraries' in CONTRIBUTING.md")
+			.isEmpty();
+	}
+
+	@ArchTest
+	static void everyListedReachExistsAndHasATest(JavaClasses classes) throws IOException {
+		List<String> tests;
+		try (Stream<Path> files = Files.walk(Path.of("src/test"))) {
+			tests = files.map((file) -> file.getFileName().toString().replaceFirst("\\.\\w+$", "")).toList();
+		}
+		assertThat(Reach.listed()).isNotEmpty().allSatisfy((reach) -> {
+			Predicate<JavaClass> reaches = Reach.KINDS.getOrDefault(reach.kind(), (type) -> true);
+			assertThat(reach.places()).isNotEmpty()
+				.allMatch((place) -> classes.stream().filter((type) -> Reach.isAt(place, type)).anyMatch(reaches));
+			assertThat(reach.tests()).isNotEmpty().allMatch(tests::contains);
+			assertThat(reach.consequence()).isNotBlank();
+		});
+	}
 
 	private static DescribedPredicate<JavaAccess<?>> readsTheWallClock() {
 		return DescribedPredicate.describe("reads the wall clock", (access) -> {
