@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests the upgrade from commit 6aae2cf as {@code docs/compatibility.md} describes it.
+ * Tests the upgrade from commit 6aae2cf as {@code docs/early-builds.md} describes it.
  */
 class PreBaselineUpgradeIntegrationTests {
 
@@ -41,7 +41,7 @@ class PreBaselineUpgradeIntegrationTests {
 			try (JavaProcess old = version.startOnEarlierCode(uri);
 					JavaProcess current = version.startOnCurrentCode(uri)) {
 				long oldToken = holdAndQueue(old, redis, "list");
-				assertThat(acquire(current)).contains("WRONGTYPE", "851d95a", "docs/compatibility.md");
+				assertThat(acquire(current)).contains("WRONGTYPE", "early build", "docs/early-builds.md");
 				old.kill();
 				Awaitility.await()
 					.atMost(TIMEOUT)
