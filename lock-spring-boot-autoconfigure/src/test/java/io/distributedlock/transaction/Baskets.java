@@ -37,6 +37,7 @@ import jakarta.persistence.OneToMany;
 import jakarta.persistence.OneToOne;
 import jakarta.persistence.OrderColumn;
 import jakarta.persistence.PostLoad;
+import jakarta.persistence.Transient;
 import jakarta.persistence.Version;
 import org.hibernate.annotations.BatchSize;
 import org.hibernate.annotations.Cache;
@@ -152,6 +153,28 @@ final class Baskets {
 			Sign sign = new Sign();
 			sign.text = text;
 			return sign;
+		}
+
+	}
+
+	@Entity(name = "Stall")
+	@DynamicUpdate
+	static class Stall {
+
+		@Id
+		long id;
+
+		int cents;
+
+		@Convert(converter = SignConverter.class)
+		Sign sign;
+
+		@Transient
+		int euros;
+
+		@PostLoad
+		void convert() {
+			this.euros = this.cents / 100;
 		}
 
 	}
@@ -275,6 +298,8 @@ final class Baskets {
 		long id;
 
 		int pages;
+
+		Float weight;
 
 		Instant opened;
 

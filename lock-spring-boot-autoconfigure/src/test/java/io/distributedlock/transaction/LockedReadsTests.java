@@ -195,6 +195,21 @@ class LockedReadsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void currentEntityKeepsItsTransientValues() {
+		commit("merge into Stall (id, cents, sign) values (1, 100, 'open')");
+		inView(FACTORY, (view) -> {
+			Baskets.Stall stall = this.entities.find(Baskets.Stall.class, 1L);
+			stall.euros = 5;
+			this.locks.acquire(LockSpec.of("stall", 1)).release();
+			inLock(() -> this.entities.createQuery("from Stall", Baskets.Stall.class).getResultList());
+			assertThat(stall.euros).isEqualTo(5);
+			commit("update Stall set cents = 700");
+			this.locks.acquire(LockSpec.of("stall", 1)).release();
+			assertThat(stall.euros).isEqualTo(7);
+		});
+	}
+
+	@Test
 	void namedEntityIsRefreshedIfItsCollectionsAreCurrent() {
 		inTransaction(() -> {
 			Basket basket = this.entities.find(Basket.class, 1L);

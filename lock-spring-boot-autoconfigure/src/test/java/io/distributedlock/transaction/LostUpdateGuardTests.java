@@ -1,6 +1,8 @@
 package io.distributedlock.transaction;
 
 import java.math.BigDecimal;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.sql.Timestamp;
 import java.time.Instant;
 import java.time.LocalDateTime;
@@ -9,16 +11,25 @@ import java.time.ZoneOffset;
 import java.util.List;
 import java.util.function.Consumer;
 
+import javax.sql.DataSource;
+
 import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Diary;
 import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Baskets.Line;
+import io.distributedlock.transaction.Baskets.Receipt;
 import io.distributedlock.transaction.Baskets.Safe;
 import io.distributedlock.transaction.Baskets.Shop;
+import io.distributedlock.transaction.Baskets.Stall;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.OptimisticLockException;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.hibernate.Hibernate;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.dao.OptimisticLockingFailureException;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -89,6 +100,97 @@ class LostUpdateGuardTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void failsIfAQueryHasFlushedOldDataThatTheCodeThenChanges() {
+		commit("insert into Shop (id, sales, sign) values (1, 0, 'open')");
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
+			this.entities.find(Shop.class, 1L);
+			commit("update Shop set sales = 10");
+			inLock(() -> this.entities.createQuery("from Shop", Shop.class).getSingleResult().sales++);
+		})).withMessageContainingAll("Baskets$Shop with id '1'", "'test::any'", "equals");
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
+			this.entities.find(Item.class, 1L).sku = "renamed";
+			commit("update Item set stock = 50");
+			inLock(() -> this.entities.createQuery("from Item", Item.class).getSingleResult().stock--);
+		})).withMessageContaining("before a query");
+		assertThat(column("select sales from Shop union all select stock from Item")).containsExactly("10", "50");
+	}
+
+	@Test
+	void flushBeforeAQueryPassesIfItUndoesNothingOrTheCodeOnlyReads() {
+		commit("insert into Shop (id, sales, sign) values (1, 0, 'open')");
+		inTransaction(() -> {
+			this.entities.find(Shop.class, 1L);
+			Item item = this.entities.find(Item.class, 1L);
+			item.sku = "renamed";
+			commit("update Item set stock = 50");
+			inLock(() -> {
+				this.entities.createQuery("from Item", Item.class).getSingleResult();
+				this.entities.createQuery("from Shop", Shop.class).getSingleResult().sales++;
+			});
+			item.stock--;
+		});
+		assertThat(column("select sales from Shop union all select stock from Item")).containsExactly("1", "99");
+	}
+
+	@Test
+	void dynamicUpdateFailsForAColumnThatHibernateAlwaysWrites() {
+		commit("merge into Stall (id, cents, sign) values (1, 0, 'open')");
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
+			Stall stall = this.entities.find(Stall.class, 1L);
+			commit("update Stall set sign = 'closed'");
+			inLock(() -> stall.cents++);
+		}));
+		assertThat(column("select sign from Stall")).containsExactly("closed");
+	}
+
+	@Test
+	void seesPastASnapshotThatTheOtherSideOfAOneToOneJoins() {
+		commit("insert into Receipt (id, basket_id) values (1, 1); create table Snapshot as select * from Basket");
+		try (EntityManagerFactory factory = factory(plainReadsFromSnapshot(), "none", Basket.class, Line.class,
+				Receipt.class)) {
+			inView(factory, (view) -> {
+				view.getTransaction().begin();
+				Basket basket = view.find(Basket.class, 1L);
+				commit("update Basket set total = 50");
+				inLock(() -> basket.total--);
+				try {
+					assertThatExceptionOfType(OptimisticLockException.class).isThrownBy(view::flush)
+						.withMessageContaining("would undo");
+				}
+				finally {
+					view.getTransaction().rollback();
+				}
+			});
+		}
+		finally {
+			commit("drop table Snapshot");
+		}
+	}
+
+	/**
+	 * In MariaDB, only a locking read sees past the snapshot. H2 has no such mode.
+	 */
+	private static DataSource plainReadsFromSnapshot() {
+		return new DelegatingDataSource(POOL) {
+
+			@Override
+			public Connection getConnection() throws SQLException {
+				ProxyFactory proxy = new ProxyFactory(Connection.class, (MethodInterceptor) (call) -> {
+					if (call.getMethod().getName().equals("prepareStatement")
+							&& call.getArguments()[0] instanceof String sql && sql.startsWith("select")
+							&& !sql.contains("for update")) {
+						call.getArguments()[0] = sql.replace(" Basket ", " Snapshot ");
+					}
+					return call.proceed();
+				});
+				proxy.setTarget(super.getConnection());
+				return (Connection) proxy.getProxy();
+			}
+
+		};
+	}
+
+	@Test
 	void ignoresTheChangesOfTheCaller() {
 		inTransaction(() -> {
 			Item item = this.entities.find(Item.class, 1L);
@@ -146,7 +248,10 @@ class LostUpdateGuardTests extends AbstractJpaTests {
 			diary.price = new BigDecimal("1.005");
 			diary.code = "ab";
 			diary.entries.add(PRECISE);
+			diary.weight = 1.2345678f;
 			inTransaction(() -> this.entities.persist(diary));
+			// As MariaDB returns it
+			commit("update Diary set weight = 1.23457");
 			inLock(() -> inTransaction(() -> {
 				diary.pages++;
 				diary.entries.add(PRECISE.plusSeconds(1));

@@ -11,6 +11,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import jakarta.persistence.Transient;
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
@@ -26,6 +27,7 @@ import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.property.access.internal.PropertyAccessStrategyBackRefImpl;
+import org.hibernate.type.BasicType;
 import org.hibernate.type.CollectionType;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.EntityType;
@@ -264,11 +266,22 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Return whether the entity has neither a loaded collection nor an embeddable.
+	 * Return whether the entity has no loaded collection, no embeddable, and no transient
+	 * value that its callbacks may overwrite.
 	 */
 	boolean isFlat() {
 		return this.unchangedCollections.isEmpty() && this.changedCollections.isEmpty()
-				&& Arrays.stream(this.types).noneMatch(Type::isComponentType);
+				&& Arrays.stream(this.types).noneMatch(Type::isComponentType)
+				&& !hasTransientFields(this.entity.getClass());
+	}
+
+	private static boolean hasTransientFields(@Nullable Class<?> type) {
+		return type != null && (Arrays.stream(type.getDeclaredFields())
+			// Bytecode enhancement and coverage agents add fields of their own
+			.filter((field) -> !field.getName().startsWith("$"))
+			.anyMatch(
+					(field) -> field.isAnnotationPresent(Transient.class) || Modifier.isTransient(field.getModifiers()))
+				|| hasTransientFields(type.getSuperclass()));
 	}
 
 	/**
@@ -356,8 +369,18 @@ final class LoadedEntity {
 			return !hasVersion(row.entry.getVersion());
 		}
 		return IntStream.range(0, this.types.length)
-			.anyMatch((i) -> this.persister.getPropertyUpdateability()[i]
-					&& (state == null || !isSame(this.types[i], this.stored[i], state[i])) && !hasValueOf(row, i));
+			.anyMatch((i) -> this.persister.getPropertyUpdateability()[i] && (state == null || isWritten(i, state[i]))
+					&& !hasValueOf(row, i));
+	}
+
+	/**
+	 * Hibernate also writes an unchanged value if its class has no {@code equals}.
+	 */
+	private boolean isWritten(int attribute, @Nullable Object value) {
+		Type type = this.types[attribute];
+		Object former = this.stored[attribute];
+		return !isSame(type, former, value)
+				|| (former != value && type instanceof BasicType<?> && !type.isEqual(former, value));
 	}
 
 	/**

@@ -62,20 +62,42 @@ final class LostUpdateGuard {
 							+ "Make that change inside the lock, after reading the entity again, or repeat the transaction.")
 						.formatted(refreshing.describe()));
 		}
+		LockedCall misled = entity.changedAfterUndoBy();
+		if (misled != null) {
+			throw new OutdatedEntityException(entity,
+					("was changed inside lock %s, after the flush before a query had written its old data over another "
+							+ "writer's change. Do not change it before the lock, and implement equals in the classes of its "
+							+ "converted and JSON attributes, which Hibernate otherwise writes with each flush.%s")
+						.formatted(misled.describe(), SWITCH));
+		}
 		LockedCall call = entity.changedBlindlyBy();
+		if (call != null && wouldUndoChange(entity, state)) {
+			throw lostUpdate(entity, call);
+		}
+	}
+
+	/**
+	 * Return whether an update that locked code has not caused puts old data back. A
+	 * refresh would then find the entity current. That is a failure only if the code goes
+	 * on to change the entity, since the lock may be about something else.
+	 */
+	boolean undoesChangeUnnoticed(TrackedEntity entity, @Nullable Object[] state, LockedCode code) {
+		return entity.changedBlindlyBy() == null && !entity.type().isVersioned() && entity.needsGuardIn(code)
+				&& wouldUndoChange(entity, state);
+	}
+
+	private boolean wouldUndoChange(TrackedEntity entity, @Nullable Object @Nullable [] state) {
 		EntityPersister type = entity.type();
 		boolean partial = state != null && writesOnlyChanges(type);
 		// Once the transaction has written the whole row, no other can change it
-		if (call == null || (entity.lockMode() == LockMode.WRITE && (!partial || type.isVersioned()))) {
-			return;
+		if (entity.lockMode() == LockMode.WRITE && (!partial || type.isVersioned())) {
+			return false;
 		}
 		try (StoredRows rows = new StoredRows(this.session)) {
 			LoadedEntity row = rows.read(type, entity.entry().getId(),
 					this.session.isTransactionInProgress() ? LockMode.PESSIMISTIC_WRITE : LockMode.NONE);
 			// Hibernate itself fails if the row is gone
-			if (row != null && entity.inspect().wouldUndoChangeIn(row, partial ? state : null)) {
-				throw lostUpdate(entity, call);
-			}
+			return row != null && entity.inspect().wouldUndoChangeIn(row, partial ? state : null);
 		}
 	}
 

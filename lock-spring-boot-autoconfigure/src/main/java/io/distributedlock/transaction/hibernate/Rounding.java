@@ -1,6 +1,7 @@
 package io.distributedlock.transaction.hibernate;
 
 import java.math.BigDecimal;
+import java.math.MathContext;
 import java.math.RoundingMode;
 import java.sql.Blob;
 import java.sql.Clob;
@@ -25,6 +26,11 @@ final class Rounding {
 
 	private static final int NANOS = 9;
 
+	/**
+	 * What MySQL and MariaDB return of a {@code float} column.
+	 */
+	private static final MathContext FLOAT_DIGITS = new MathContext(6, RoundingMode.HALF_EVEN);
+
 	private Rounding() {
 	}
 
@@ -41,6 +47,9 @@ final class Rounding {
 		}
 		if (written instanceof BigDecimal exact && stored instanceof BigDecimal rounded) {
 			return isRounded(exact, rounded, rounded.scale());
+		}
+		if (written instanceof Float exact && stored instanceof Float rounded && Float.isFinite(exact)) {
+			return new BigDecimal(exact).round(FLOAT_DIGITS).floatValue() == rounded;
 		}
 		BigDecimal exact = seconds(written);
 		BigDecimal rounded = seconds(stored);

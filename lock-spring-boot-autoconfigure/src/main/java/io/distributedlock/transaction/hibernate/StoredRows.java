@@ -10,6 +10,8 @@ import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.SessionBuilder;
 import org.hibernate.SessionFactory;
+import org.hibernate.engine.spi.EntityKey;
+import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.graph.GraphSemantic;
 import org.hibernate.graph.spi.RootGraphImplementor;
@@ -55,7 +57,18 @@ final class StoredRows implements AutoCloseable {
 	 * @return the row, or null if there is none
 	 */
 	@Nullable LoadedEntity read(EntityPersister type, Object id, LockMode mode) {
-		withoutAssociations(type, () -> type.load(id, null, mode, this.session));
+		Runnable load = () -> withoutAssociations(type, () -> type.load(id, null, mode, this.session));
+		load.run();
+		PersistenceContext context = this.session.getPersistenceContextInternal();
+		EntityKey key = this.session.generateEntityKey(id, type);
+		Object row = context.getEntity(key);
+		if (mode != LockMode.NONE && row != null && context.getNumberOfManagedEntities() > 1) {
+			// Hibernate has loaded the other side of a one-to-one with a plain query, and
+			// may have filled the entity from its join. It need not do so again.
+			context.removeEntityHolder(key);
+			context.removeEntry(row);
+			load.run();
+		}
 		return get(type, id);
 	}
 

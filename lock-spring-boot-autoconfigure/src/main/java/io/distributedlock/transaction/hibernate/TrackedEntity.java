@@ -41,6 +41,13 @@ final class TrackedEntity {
 	private boolean collectionsUnchecked;
 
 	/**
+	 * When a flush last wrote its old data over the change of another writer.
+	 */
+	private long undoneAt;
+
+	private @Nullable LockedCall changedAfterUndoBy;
+
+	/**
 	 * The only code that has seen the current version, if a refresh has advanced it.
 	 */
 	private @Nullable LockedCode versionSeenBy;
@@ -135,10 +142,29 @@ final class TrackedEntity {
 		if (this.versionSeenBy != null && this.versionSeenBy.hasEnded()) {
 			this.changedByCaller = true;
 		}
-		if (code != null && code.call().guardsUpdates() && (isOlderThan(code) || code.hasSnapshot())) {
+		if (code != null && needsGuardIn(code)) {
 			this.changedBlindlyBy = code.call();
 			this.collectionsUnchecked = true;
 		}
+		if (code != null && this.undoneAt >= code.lockedAt()) {
+			this.changedAfterUndoBy = code.call();
+		}
+	}
+
+	boolean needsGuardIn(LockedCode code) {
+		return code.call().guardsUpdates() && (isOlderThan(code) || code.hasSnapshot());
+	}
+
+	void undidChange(long now) {
+		this.undoneAt = now;
+	}
+
+	/**
+	 * Return the call whose code has changed the entity after a flush inside its lock had
+	 * undone the change of another writer, if any.
+	 */
+	@Nullable LockedCall changedAfterUndoBy() {
+		return this.changedAfterUndoBy;
 	}
 
 	/**
@@ -152,6 +178,7 @@ final class TrackedEntity {
 		this.changes = current;
 		if (current.isEmpty()) {
 			this.changedBlindlyBy = null;
+			this.changedAfterUndoBy = null;
 			this.changedByCaller = false;
 		}
 	}

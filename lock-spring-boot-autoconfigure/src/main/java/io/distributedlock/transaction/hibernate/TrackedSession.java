@@ -57,6 +57,11 @@ final class TrackedSession implements SessionEventListener {
 	 */
 	private @Nullable LockedCode afterFirstRead;
 
+	/**
+	 * Whether the latest flush is the one that precedes a query.
+	 */
+	private boolean flushesForQuery;
+
 	TrackedSession(SessionImplementor session, MappedTables tables, Runnable onClose) {
 		this.session = session;
 		this.entities = new TrackedEntities(session);
@@ -204,6 +209,7 @@ final class TrackedSession implements SessionEventListener {
 
 	@Override
 	public void flushStart() {
+		this.flushesForQuery = false;
 		LockedCode code = innermost();
 		if (code != null) {
 			this.entities.noteChanges(code);
@@ -219,6 +225,7 @@ final class TrackedSession implements SessionEventListener {
 	@Override
 	public void partialFlushStart() {
 		flushStart();
+		this.flushesForQuery = true;
 	}
 
 	@Override
@@ -235,6 +242,10 @@ final class TrackedSession implements SessionEventListener {
 		TrackedEntity entity = this.entities.known(instance);
 		if (entity != null) {
 			this.guard.beforeWrite(entity, state);
+			LockedCode code = innermost();
+			if (code != null && this.flushesForQuery && this.guard.undoesChangeUnnoticed(entity, state, code)) {
+				entity.undidChange(this.entities.now());
+			}
 		}
 	}
 
