@@ -26,6 +26,36 @@ final class MappedTables {
 	 * @param sample one of these entities
 	 */
 	void read(SessionImplementor session, TrackedEntity sample, Runnable read) {
+		if (session.isTransactionInProgress() || !endsTransactionOnFailure(session)) {
+			readIfMapped(session, sample, read);
+			return;
+		}
+		Connection connection = session.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection();
+		try {
+			if (!connection.getAutoCommit()) {
+				readIfMapped(session, sample, read);
+				return;
+			}
+			// PostgreSQL returns a large object only inside a transaction
+			connection.setAutoCommit(false);
+			try {
+				readIfMapped(session, sample, read);
+			}
+			finally {
+				// A callback of the entity may have given the connection back to the pool
+				if (!connection.isClosed()) {
+					// Unlike a commit, this also succeeds after a failed read
+					connection.rollback();
+					connection.setAutoCommit(true);
+				}
+			}
+		}
+		catch (SQLException ex) {
+			throw session.getJdbcServices().getSqlExceptionHelper().convert(ex, "Could not switch auto-commit");
+		}
+	}
+
+	private void readIfMapped(SessionImplementor session, TrackedEntity sample, Runnable read) {
 		String type = sample.type().getEntityName();
 		Boolean known = this.readable.get(type);
 		if (known == null && endsTransactionOnFailure(session)) {

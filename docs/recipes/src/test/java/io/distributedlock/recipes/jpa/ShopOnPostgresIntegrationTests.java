@@ -1,15 +1,26 @@
 package io.distributedlock.recipes.jpa;
 
 import java.nio.file.Path;
+import java.sql.Connection;
 import java.util.List;
 
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
 import io.distributedlock.recipes.database.DatabaseServer;
 import io.distributedlock.recipes.database.PostgresServer;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import org.hibernate.Session;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Runs the application on a PostgreSQL of its own, from Debian's package
@@ -30,6 +41,29 @@ class ShopOnPostgresIntegrationTests extends ShopApplicationIntegrationTests {
 	void stopDatabase() throws Exception {
 		if (this.server != null) {
 			this.server.stop();
+		}
+	}
+
+	@Test
+	void entityWithALargeObjectIsReloadedOutsideATransaction() {
+		try (ConfigurableApplicationContext other = startInstance();
+				EntityManager view = other.getBean(EntityManagerFactory.class).createEntityManager()) {
+			Manual manual = new Manual();
+			view.getTransaction().begin();
+			view.persist(manual);
+			view.getTransaction().commit();
+			other.getBean(JdbcTemplate.class).update("update manual set edition = 2");
+			EntityManagerFactory factory = other.getBean(EntityManagerFactory.class);
+			TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(view));
+			try {
+				other.getBean(LockOperations.class).acquire(LockSpec.of("manual", manual.id)).release();
+			}
+			finally {
+				TransactionSynchronizationManager.unbindResource(factory);
+			}
+			assertThat(manual.edition).isEqualTo(2);
+			assertThat(manual.content).isEqualTo("Read me");
+			assertThat(view.unwrap(Session.class).doReturningWork(Connection::getAutoCommit)).isTrue();
 		}
 	}
 
