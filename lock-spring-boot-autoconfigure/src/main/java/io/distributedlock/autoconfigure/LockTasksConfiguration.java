@@ -7,9 +7,12 @@ import io.distributedlock.task.RequestTasks;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
+import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
+import org.springframework.core.Ordered;
+import org.springframework.core.PriorityOrdered;
 
 /**
  * Lets the guard of a lease end with the task that has acquired it.
@@ -36,8 +39,21 @@ class LockTasksConfiguration {
 	static class Requests {
 
 		@Bean
-		RequestTasks distributedLockRequestTasks() {
-			return new RequestTasks();
+		OutermostFilter distributedLockRequestTasks() {
+			return new OutermostFilter();
+		}
+
+	}
+
+	/**
+	 * An order alone would lose the tie with a filter of the application that has the
+	 * highest precedence, as throttles often do.
+	 */
+	static final class OutermostFilter extends FilterRegistrationBean<RequestTasks> implements PriorityOrdered {
+
+		OutermostFilter() {
+			super(new RequestTasks());
+			setOrder(Ordered.HIGHEST_PRECEDENCE);
 		}
 
 	}

@@ -9,7 +9,6 @@ import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 
-import org.springframework.core.Ordered;
 import org.springframework.web.filter.OncePerRequestFilter;
 
 /**
@@ -20,7 +19,7 @@ import org.springframework.web.filter.OncePerRequestFilter;
  * @hidden
  */
 @InternalApi
-public final class RequestTasks extends OncePerRequestFilter implements Ordered {
+public final class RequestTasks extends OncePerRequestFilter {
 
 	@Override
 	protected void doFilterInternal(HttpServletRequest request, HttpServletResponse response, FilterChain chain)
@@ -42,11 +41,6 @@ public final class RequestTasks extends OncePerRequestFilter implements Ordered 
 	@Override
 	protected boolean shouldNotFilterErrorDispatch() {
 		return false;
-	}
-
-	@Override
-	public int getOrder() {
-		return Ordered.HIGHEST_PRECEDENCE;
 	}
 
 }

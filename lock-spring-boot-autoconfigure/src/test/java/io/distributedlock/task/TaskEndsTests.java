@@ -20,6 +20,7 @@ import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.ReceiverContext;
 import jakarta.servlet.DispatcherType;
+import jakarta.servlet.Filter;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
@@ -27,9 +28,13 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
+import org.springframework.boot.web.servlet.FilterRegistrationBean;
+import org.springframework.boot.web.servlet.ServletContextInitializerBeans;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.Ordered;
 import org.springframework.messaging.handler.annotation.MessageMapping;
+import org.springframework.mock.web.MockFilterChain;
 import org.springframework.mock.web.MockHttpServletRequest;
 import org.springframework.mock.web.MockHttpServletResponse;
 import org.springframework.scheduling.annotation.Async;
@@ -40,6 +45,7 @@ import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.DefaultTransactionStatus;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.web.context.support.HttpRequestHandlerServlet;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -58,18 +64,22 @@ class TaskEndsTests {
 		.withBean(Throttle.class);
 
 	@Test
-	void webRequest() {
+	void webRequestWithAFilterOfTheHighestPrecedence() {
 		new WebApplicationContextRunner()
 			.withConfiguration(AutoConfigurations.of(DistributedLockAutoConfiguration.class))
 			.withPropertyValues("distributed-lock.store=memory")
 			.withBean(Throttle.class)
+			.withUserConfiguration(FirstFilter.class)
 			.run((context) -> {
 				Throttle throttle = context.getBean(Throttle.class);
 				for (DispatcherType type : List.of(DispatcherType.ASYNC, DispatcherType.REQUEST)) {
 					MockHttpServletRequest request = new MockHttpServletRequest();
 					request.setDispatcherType(type);
-					context.getBean(RequestTasks.class)
-						.doFilter(request, new MockHttpServletResponse(), (in, out) -> throttle.run());
+					Filter[] filters = new ServletContextInitializerBeans(context).stream()
+						.map((registration) -> ((FilterRegistrationBean<?>) registration).getFilter())
+						.toArray(Filter[]::new);
+					new MockFilterChain(new HttpRequestHandlerServlet(), filters).doFilter(request,
+							new MockHttpServletResponse());
 				}
 				assertThat(throttle.checks).isEqualTo(GUARDED_ONCE_EACH);
 				throttle.locks.ensureNoneLost();
@@ -220,6 +230,19 @@ class TaskEndsTests {
 		@DistributedLock(name = "other")
 		void other(Runnable task) {
 			task.run();
+		}
+
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	static class FirstFilter {
+
+		@Bean
+		FilterRegistrationBean<Filter> first(Throttle throttle) {
+			FilterRegistrationBean<Filter> registration = new FilterRegistrationBean<>(
+					(request, response, chain) -> throttle.run());
+			registration.setOrder(Ordered.HIGHEST_PRECEDENCE);
+			return registration;
 		}
 
 	}
