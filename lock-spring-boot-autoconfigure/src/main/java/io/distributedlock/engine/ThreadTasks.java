@@ -28,6 +28,8 @@ public final class ThreadTasks {
 
 	private static final int MIN_PURGE_SIZE = 1000;
 
+	private static final int MIN_TRIM_SIZE = 16;
+
 	private final List<Entry> entries = new ArrayList<>();
 
 	/**
@@ -38,6 +40,8 @@ public final class ThreadTasks {
 	private @Nullable String executorTask;
 
 	private int purgeSize = MIN_PURGE_SIZE;
+
+	private int trimSize = MIN_TRIM_SIZE;
 
 	/**
 	 * Stands for the lost entries that were dropped to bound the memory of a thread that
@@ -77,6 +81,11 @@ public final class ThreadTasks {
 	 */
 	static void add(LeaseHandle handle, @Nullable String executorTask) {
 		ThreadTasks tasks = ofThread();
+		if (tasks.entries.isEmpty() || tasks.entries.size() > tasks.trimSize) {
+			// trim() misses entries that were released out of order or by other threads
+			tasks.entries.removeIf((entry) -> entry.handle().isOver());
+			tasks.trimSize = Math.max(2 * tasks.entries.size(), MIN_TRIM_SIZE);
+		}
 		tasks.entries.add(new Entry(handle, ++tasks.count, executorTask));
 		if (tasks.entries.size() > tasks.purgeSize) {
 			tasks.purge();
