@@ -1,5 +1,6 @@
 package io.distributedlock.redis;
 
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
 
@@ -141,9 +142,10 @@ class RedisFailoverIntegrationTests {
 		LockLease before = locks.acquire(SPEC);
 		before.close();
 		master.kill();
+		// Sentinel closes the connections of a replica when it promotes it
 		Awaitility.await()
 			.atMost(FAILOVER_TIMEOUT)
-			.ignoreExceptionsInstanceOf(RespException.class)
+			.ignoreExceptionsMatching((ex) -> ex instanceof RespException || ex instanceof UncheckedIOException)
 			.until(() -> "OK".equals(replica.cli("SET", "{k}", "", "PX", "100")));
 		LockLease after = locks.acquire(SPEC.withWaitTime(RECOVERY_TIMEOUT));
 		assertThat(after.fencingToken()).isGreaterThan(before.fencingToken());
