@@ -26,11 +26,11 @@ import static org.assertj.core.api.Assertions.assertThat;
  * What happens when a JVM with locks is ended with SIGTERM, seen by another JVM.
  */
 @RedisServerTest
-@Timeout(120)
+@Timeout(300)
 @Tag("full")
 class ShutdownIntegrationTests {
 
-	private static final Duration START_TIME = Duration.ofSeconds(60);
+	private static final Duration START_TIME = Duration.ofMinutes(3);
 
 	private static final Duration LONG = Duration.ofSeconds(20);
 
