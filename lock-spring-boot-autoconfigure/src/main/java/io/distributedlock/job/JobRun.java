@@ -297,7 +297,7 @@ public final class JobRun {
 		// After a failure, the lock may be left over from a request that timed out
 		if (this.onStoreFailure == OnStoreFailure.THROW
 				&& (storeFailed || reason instanceof LockLostException || (busy && this.firing.round() > 0))) {
-			this.jobs.retry(this);
+			this.jobs.retry(this, this.job);
 		}
 		return stopping ? new LockNotAcquiredException(this.spec.key(), Duration.ZERO, null) : reason;
 	}

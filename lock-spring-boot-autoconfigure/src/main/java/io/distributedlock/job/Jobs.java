@@ -204,13 +204,16 @@ public final class Jobs implements AopInfrastructureBean {
 	}
 
 	/**
-	 * Try a run again that has not begun, if it has a due time.
+	 * Try a run again that has not begun, if it has a due time. That executes its whole
+	 * task again, so the task must be a job's own method, or must call a job that is
+	 * declared for loops: one with a key and without {@code @Scheduled}. Any other task
+	 * may contain code that its author does not expect to be repeated.
 	 */
-	void retry(JobRun run) {
+	void retry(JobRun run, Job job) {
 		Firing firing = run.firing();
 		PlannedTask task = firing.source();
 		Duration grace = this.gracePeriod.get();
-		if (task != null && !grace.isZero()) {
+		if (task != null && !grace.isZero() && (!job.isAnnotated() || this.tasks.isMethodOfJob(task))) {
 			firing.attempts().retry(() -> new Retry(this, task, firing, grace)).add(run);
 		}
 	}

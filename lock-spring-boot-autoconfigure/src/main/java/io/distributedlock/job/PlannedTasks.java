@@ -54,6 +54,14 @@ final class PlannedTasks {
 	}
 
 	/**
+	 * Return whether a task consists of nothing but the method of a job.
+	 */
+	boolean isMethodOfJob(PlannedTask task) {
+		String method = task.code().methodName();
+		return method != null && this.jobMethods.containsKey(method);
+	}
+
+	/**
 	 * Add a task that is about to be scheduled.
 	 * @return what to pass to the scheduler
 	 */

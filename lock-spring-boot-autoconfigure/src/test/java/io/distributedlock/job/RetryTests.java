@@ -166,12 +166,13 @@ class RetryTests {
 		catchThrowable(() -> scheduler.fire("hourly"));
 		this.down = true;
 		scheduler.fire("skipping");
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> scheduler.fire("taskWithOtherCode"));
 		catchThrowable(this.instances.get(1).getBean(Work.class)::delayed);
 		catchThrowable(() -> scheduler.fire("daily"));
 		this.down = false;
 		// The others failed earlier, so their retries would be there, too
 		awaitRetry(scheduler, "daily");
-		assertThat(scheduler.entries).hasSize(turnedOff.entries.size() + 1).hasSize(9);
+		assertThat(scheduler.entries).hasSize(turnedOff.entries.size() + 1).hasSize(10);
 	}
 
 	private ManualScheduler failAtSix(String task, String... properties) {
@@ -184,12 +185,12 @@ class RetryTests {
 	}
 
 	/**
-	 * Return the open one-time task that follows the eight of the annotations.
+	 * Return the open one-time task that follows the nine of the annotations.
 	 */
 	private static ManualScheduler.Entry awaitRetry(ManualScheduler scheduler, String task) {
 		return patiently()
 			.until(() -> scheduler.entries.stream()
-				.skip(8)
+				.skip(9)
 				.filter((entry) -> entry.due != null && entry.task.toString().endsWith("." + task))
 				.findAny(), Optional::isPresent)
 			.orElseThrow();
@@ -258,6 +259,11 @@ class RetryTests {
 			this.work.bill("a");
 		}
 
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		void taskWithOtherCode() {
+			this.work.inCode();
+		}
+
 	}
 
 	static class Work {
@@ -309,6 +315,12 @@ class RetryTests {
 		@ScheduledLock(name = "unlocked", onStoreFailure = OnStoreFailure.PROCEED_UNLOCKED)
 		void unlocked() {
 			this.body.accept("unlocked");
+		}
+
+		@Scheduled(cron = Scheduled.CRON_DISABLED)
+		@ScheduledLock(name = "in-code")
+		void inCode() {
+			// Only the attempts to run it matter
 		}
 
 		@ScheduledLock(name = "billing", key = "#p0")
