@@ -18,6 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Tests that a long queue of waiters costs the store no more than a short one.
@@ -54,7 +55,8 @@ class LongQueueTests {
 			.toList();
 		writer.release();
 		assertThat(ends).allMatch((end) -> end.join() == ReleaseOutcome.RELEASED);
-		assertThat(this.store.holder("key")).isNull();
+		// A request that a release has overtaken is undone in the background
+		await().untilAsserted(() -> assertThat(this.store.holder("key")).isNull());
 	}
 
 	@ParameterizedTest
