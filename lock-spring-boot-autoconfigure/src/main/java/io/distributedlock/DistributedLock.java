@@ -159,10 +159,25 @@ public @interface DistributedLock {
 	 * {@code ttl} is raised to this time.
 	 * <p>
 	 * Use it for work that must not be repeated too soon: a job that all instances start
-	 * at the same time by their own, differing clocks, or a message that arrives twice.
+	 * at the same time by their own, differing clocks. It also follows a failure, so use
+	 * {@link #onceFor()} for a request or message that arrives twice.
 	 * @return the shortest time or {@link #BY_SCHEDULE}; if empty, there is none
 	 */
 	String minHold() default "";
+
+	/**
+	 * For how long a success of this method refuses further calls of it with the same
+	 * key, in the same formats as {@link #ttl()}. A call has succeeded when it has ended
+	 * without an exception and its transaction, if any, has committed. After a failure,
+	 * the next call runs. Concurrent calls wait for the outcome of the first.
+	 * <p>
+	 * {@link #onContention()} applies to a refused call, with a
+	 * {@link DuplicateCallException}. The lock itself is free, so other methods can take
+	 * it. Not for shared locks, permits, jobs or a method with a {@link #minHold()}.
+	 * @return the time, from 100 ms to 365 days; if empty or zero, no call is refused
+	 * @since 0.1.0
+	 */
+	String onceFor() default "";
 
 	/**
 	 * Whether callers get the lock in the order of their arrival, across all threads and

@@ -147,6 +147,41 @@ public interface LockOperations {
 	}
 
 	/**
+	 * Let one caller pass in each period, across all instances. The lock is taken for the
+	 * period and then expires. It belongs to no thread and no transaction: there is
+	 * nothing to release, the same thread is refused like any other, and a rollback does
+	 * not undo it. A refusal does not prolong the period.
+	 * @param spec the lock. With {@link LockSpec#withPermits(int) permits}, that many
+	 * callers pass in any period. Its times have no effect: the caller never waits
+	 * @param period the time, from {@link LockSpec#MIN_TTL} to
+	 * {@link LockSpec#MAX_DURATION}
+	 * @return whether the caller may pass
+	 * @throws IllegalArgumentException if the period is out of range, or the lock is
+	 * {@link LockMode#SHARED shared}
+	 * @throws LockStoreException if the store refused the command or gave no answer
+	 * @throws LockInterruptedException if the thread was interrupted; its interrupt flag
+	 * is set, and the period may have begun
+	 * @throws IllegalStateException if Project Reactor marks this thread as non-blocking
+	 * @since 0.1.0
+	 */
+	default boolean throttle(LockSpec spec, Duration period) {
+		return Throttle.pass(this, spec, period);
+	}
+
+	/**
+	 * Ask like {@link #throttle}, but without blocking.
+	 * @param spec the lock
+	 * @param period the time for which further callers are refused
+	 * @return whether the caller may pass. It fails with a {@link LockStoreException} if
+	 * that is unknown. Cancelling it does not end the period
+	 * @throws IllegalArgumentException as for {@link #throttle}
+	 * @since 0.1.0
+	 */
+	default CompletableFuture<Boolean> throttleAsync(LockSpec spec, Duration period) {
+		return Throttle.passAsync(this, spec, period);
+	}
+
+	/**
 	 * Acquire the first locks of a list together, as far as they are free.
 	 * @param specs the locks, with different keys
 	 * @return the leases of the first locks, by default none

@@ -571,6 +571,18 @@ public final class LockSpec {
 	}
 
 	/**
+	 * Check the time for which a success refuses further calls.
+	 * @param onceFor the time, zero for none
+	 * @return the same value
+	 * @throws IllegalArgumentException if it is out of range
+	 * @hidden
+	 */
+	@InternalApi
+	public static Duration checkOnceFor(Duration onceFor) {
+		return onceFor.isZero() ? onceFor : checkHold("onceFor", onceFor);
+	}
+
+	/**
 	 * Check a number of permits.
 	 * @param permits the number
 	 * @return the same value
@@ -584,7 +596,7 @@ public final class LockSpec {
 		return permits;
 	}
 
-	private static Duration checkHold(String name, Duration duration) {
+	static Duration checkHold(String name, Duration duration) {
 		Assert.notNull(duration, () -> "'%s' must not be null".formatted(name));
 		if (duration.compareTo(MIN_TTL) < 0 || duration.compareTo(MAX_DURATION) > 0) {
 			throw new IllegalArgumentException("'%s' must be from %d ms to %d days but is %s".formatted(name,

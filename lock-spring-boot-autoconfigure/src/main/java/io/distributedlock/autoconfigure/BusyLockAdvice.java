@@ -1,5 +1,6 @@
 package io.distributedlock.autoconfigure;
 
+import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
 
@@ -26,6 +27,17 @@ record BusyLockAdvice(int status) {
 	ProblemDetail handle(LockNotAcquiredException ex) {
 		ProblemDetail problem = ProblemDetail.forStatus(this.status);
 		problem.setDetail("Another request is working on this. Try again.");
+		return problem;
+	}
+
+	/**
+	 * The status for a busy lock may be one after which clients try again.
+	 */
+	@ExceptionHandler
+	ProblemDetail handle(DuplicateCallException ex) {
+		ProblemDetail problem = ProblemDetail.forStatusAndDetail(HttpStatus.CONFLICT,
+				"This has already been done. Do not try again.");
+		problem.setTitle("Duplicate request");
 		return problem;
 	}
 

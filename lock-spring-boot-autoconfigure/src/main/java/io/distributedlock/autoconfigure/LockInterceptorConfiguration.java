@@ -107,6 +107,9 @@ class LockInterceptorConfiguration {
 		if (!Duration.ZERO.equals(lock.minHold())) {
 			PropertyCheck.optionalDuration(prefix + "min-hold", lock.minHold(), LockSpec.MIN_TTL);
 		}
+		if (!Duration.ZERO.equals(lock.onceFor())) {
+			PropertyCheck.optionalDuration(prefix + "once-for", lock.onceFor(), LockSpec.MIN_TTL);
+		}
 		Integer permits = lock.permits();
 		if (permits != null) {
 			PropertyCheck.range(prefix + "permits", permits, 1, LockSpec.MAX_PERMITS);

@@ -17,6 +17,7 @@ import io.distributedlock.interceptor.call.LockInterceptor;
 import io.distributedlock.interceptor.key.KeySettings;
 import io.distributedlock.interceptor.key.LockEvaluationContext;
 import io.distributedlock.job.Jobs;
+import io.distributedlock.once.Marks;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.Pointcut;
@@ -167,7 +168,8 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 				this.overrides, this.maxTtl, jobs);
 		this.methods = new LockedMethods(parser, usesClassProxies(factory), this.lenient, () -> beanClasses(factory));
 		setAdvice(new LockInterceptor(this.methods::find, this.lockOperations, this::failureHandler,
-				() -> this.failureListeners.get(), this.scopes, jobs, this.logContext));
+				() -> this.failureListeners.get(), this.scopes, jobs, new Marks(this.lockOperations::obtain, factory),
+				this.logContext));
 	}
 
 	@Override

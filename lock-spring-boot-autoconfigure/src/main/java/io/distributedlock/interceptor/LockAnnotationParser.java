@@ -23,6 +23,7 @@ import io.distributedlock.interceptor.key.LockKeyExpression;
 import io.distributedlock.interceptor.key.LockVariables;
 import io.distributedlock.job.Job;
 import io.distributedlock.job.Jobs;
+import io.distributedlock.once.OnceFor;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.MethodParameter;
@@ -94,7 +95,23 @@ final class LockAnnotationParser {
 					"Declare a LockLeases parameter instead.", null);
 		}
 		List<LockDefinition> enabled = definitions.stream().filter(LockDefinition::enabled).toList();
+		checkOnceFor(enabled, reader);
 		return new LockedMethod(enabled, leaseParameter, ResultReader.read(method, reader), null);
+	}
+
+	private static void checkOnceFor(List<LockDefinition> definitions, AttributeReader reader) {
+		if (definitions.stream().allMatch((definition) -> definition.onceFor() == null)) {
+			return;
+		}
+		if (definitions.stream().anyMatch((definition) -> definition.job() != null)) {
+			throw reader.invalid("It has onceFor, but the method is a job, which runs once for each due time.",
+					"Remove onceFor from the annotation or from 'distributed-lock.locks'.", null);
+		}
+		if (definitions.stream().anyMatch((definition) -> definition.spec().minHold() != null)) {
+			throw reader.invalid(
+					"It has onceFor and minHold. Duplicates and the retry after a failure would wait for minHold.",
+					"Remove one of them from the annotation or from 'distributed-lock.locks'.", null);
+		}
 	}
 
 	private static @Nullable MethodParameter leaseParameter(TargetMethod method, AttributeReader reader) {
@@ -180,7 +197,24 @@ final class LockAnnotationParser {
 			spec = spec.asOptional();
 		}
 		return new LockDefinition(reader.location(), spec.forMethod(LockedMethod.describe(method.method())), key, job,
-				!override.isDisabled(), onContention, fallback, onStoreFailure);
+				!override.isDisabled(), onContention, fallback, onStoreFailure,
+				onceFor(annotation, override, spec, method, reader));
+	}
+
+	private @Nullable OnceFor onceFor(DistributedLock annotation, LockOverride override, LockSpec spec,
+			TargetMethod method, AttributeReader reader) {
+		Duration time = LockOverride.chooseIfAny(override.onceFor(),
+				reader.duration("onceFor", annotation.onceFor(), LockSpec::checkOnceFor));
+		if (time == null || time.isZero()) {
+			return null;
+		}
+		if (spec.permits() > 1) {
+			throw reader.invalid(
+					"It has onceFor, but several callers may hold its lock, so duplicates would run together.",
+					"Put onceFor on a second, exclusive @DistributedLock whose key identifies the request.", null);
+		}
+		checkMaxTtl("onceFor", time, null, reader);
+		return new OnceFor(method.implementingClass(), method.method().getName(), spec.name(), time);
 	}
 
 	private @Nullable Job job(MergedAnnotation<DistributedLock> annotation, TargetMethod target,

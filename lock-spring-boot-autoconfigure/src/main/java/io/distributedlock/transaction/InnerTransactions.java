@@ -64,6 +64,8 @@ final class InnerTransactions implements InnerScopes {
 
 	private @Nullable TransactionSynchronization guard;
 
+	private @Nullable TransactionSynchronization observer;
+
 	/**
 	 * Create an instance.
 	 * @param guarded whether a lost lock prevents a commit
@@ -96,6 +98,13 @@ final class InnerTransactions implements InnerScopes {
 			.toFuture();
 	}
 
+	/**
+	 * Add a synchronization to each transaction that begins from now on.
+	 */
+	synchronized void addToEach(TransactionSynchronization synchronization) {
+		this.observer = synchronization;
+	}
+
 	private synchronized boolean areOpen() {
 		return (this.around != null && this.around.isSuspended())
 				|| this.begun.stream().anyMatch(TransactionContext::isActualTransactionActive);
@@ -111,8 +120,13 @@ final class InnerTransactions implements InnerScopes {
 		boolean inner = transaction != this.outer || (this.around != null && this.around.isSuspended());
 		synchronized (transaction) {
 			Set<TransactionSynchronization> synchronizations = transaction.getSynchronizations();
-			if (inner && this.guard != null && synchronizations != null && transaction.isActualTransactionActive()) {
-				synchronizations.add(this.guard);
+			if (inner && synchronizations != null && transaction.isActualTransactionActive()) {
+				if (this.guard != null) {
+					synchronizations.add(this.guard);
+				}
+				if (this.observer != null) {
+					synchronizations.add(this.observer);
+				}
 			}
 		}
 	}

@@ -43,11 +43,16 @@ public final class OwnTransactions {
 	 * none.
 	 */
 	boolean isIndependent(MethodInvocation invocation) {
+		return isDeclaredIndependent(invocation) && this.beginInside.obtain();
+	}
+
+	/**
+	 * Return whether a method suspends the transaction of its own transaction manager.
+	 */
+	boolean isDeclaredIndependent(MethodInvocation invocation) {
 		TransactionDefinition own = definition(invocation);
-		return own != null
-				&& (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
-						|| own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_NOT_SUPPORTED)
-				&& this.beginInside.obtain();
+		return own != null && (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
+				|| own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_NOT_SUPPORTED);
 	}
 
 	/**
@@ -61,7 +66,7 @@ public final class OwnTransactions {
 				&& this.beginInside.obtain();
 	}
 
-	private @Nullable TransactionDefinition definition(MethodInvocation invocation) {
+	@Nullable TransactionDefinition definition(MethodInvocation invocation) {
 		TransactionAttributeSource source = this.attributes.get();
 		Object target = invocation.getThis();
 		return (source != null)

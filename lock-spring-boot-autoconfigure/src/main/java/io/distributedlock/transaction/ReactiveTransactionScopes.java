@@ -7,6 +7,7 @@ import io.distributedlock.interceptor.LockScope;
 import io.distributedlock.interceptor.LockScopes;
 import io.distributedlock.interceptor.call.SubscriptionScope.InnerScopes;
 import io.distributedlock.internal.Warnings;
+import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import reactor.util.context.Context;
@@ -58,6 +59,30 @@ public final class ReactiveTransactionScopes implements LockScopes {
 
 	@Override
 	public @Nullable LockScope find(ContextView context) {
+		TransactionContext transaction = openTransaction(context);
+		return (transaction != null) ? scope(transaction, this.staleReads, this.commitGuard) : null;
+	}
+
+	@Override
+	public void watchCommits(MethodInvocation invocation, ContextView context, @Nullable InnerScopes inner,
+			OnceCall call) {
+		TransactionContext around = openTransaction(context);
+		if (around != null && keepLocksOf(invocation)) {
+			call.joinCaller();
+			synchronized (around) {
+				new TransactionSynchronizationManager(around).registerSynchronization(ReactiveCommits.ofCaller(call));
+			}
+		}
+		if ((around == null || this.ownTransactions.isDeclaredIndependent(invocation))
+				&& inner instanceof InnerTransactions transactions) {
+			if (this.ownTransactions.definition(invocation) != null) {
+				call.endsWithCommit();
+			}
+			transactions.addToEach(ReactiveCommits.inside(call));
+		}
+	}
+
+	private static @Nullable TransactionContext openTransaction(ContextView context) {
 		if (context.isEmpty()) {
 			return null;
 		}
@@ -69,8 +94,7 @@ public final class ReactiveTransactionScopes implements LockScopes {
 			});
 		TransactionContext transaction = found.get();
 		return (transaction != null && transaction.isActualTransactionActive()
-				&& transaction.getSynchronizations() != null) ? scope(transaction, this.staleReads, this.commitGuard)
-						: null;
+				&& transaction.getSynchronizations() != null) ? transaction : null;
 	}
 
 	@Override

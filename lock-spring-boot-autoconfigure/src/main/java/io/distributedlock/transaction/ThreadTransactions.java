@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.stream.Stream;
 
 import io.distributedlock.ConnectionPoolStallException;
+import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
@@ -12,6 +13,8 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
 import io.distributedlock.engine.TransactionHooks;
 import io.distributedlock.internal.Warnings;
+import io.distributedlock.once.CommitWatch;
+import io.distributedlock.once.OnceCall;
 import io.distributedlock.pool.ConnectionPool;
 import io.distributedlock.pool.HeldConnection;
 import io.distributedlock.pool.ThreadConnections;
@@ -45,7 +48,7 @@ import org.springframework.util.ClassUtils;
  * @hidden
  */
 @InternalApi
-public final class ThreadTransactions implements TransactionHooks, ThreadConnections {
+public final class ThreadTransactions implements TransactionHooks, ThreadConnections, CommitWatch {
 
 	private static final Log logger = LogFactory.getLog(ThreadTransactions.class);
 
@@ -131,7 +134,7 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 			return invocation.proceed();
 		}
 		catch (LockNotAcquiredException ex) {
-			if (locks.areKept() && !(ex instanceof ConnectionPoolStallException)
+			if (locks.areKept() && !(ex instanceof ConnectionPoolStallException || ex instanceof DuplicateCallException)
 					&& this.warnings.isFirst("lock order")) {
 				logger
 					.warn(("Lock '%s' was not acquired in a transaction that keeps other locks until it has completed. "
@@ -214,6 +217,11 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 		}
 		// With open-in-view, the transaction uses the connection of the request
 		return (isTransactionBound() || heldConnection() == null) ? this.pools.only() : null;
+	}
+
+	@Override
+	public Runnable watch(MethodInvocation invocation, OnceCall call) {
+		return ThreadCommits.watch(invocation, call, this.ownTransactions);
 	}
 
 	@Override

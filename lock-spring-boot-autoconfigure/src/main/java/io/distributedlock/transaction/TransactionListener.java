@@ -18,8 +18,17 @@ import org.springframework.transaction.TransactionStatus;
  */
 record TransactionListener(Object manager) implements TransactionExecutionListener {
 
+	/**
+	 * The watch of the innermost method with {@code onceFor} that runs on this thread.
+	 */
+	static final ThreadLocal<@Nullable ThreadCommits> WATCH = new ThreadLocal<>();
+
 	@Override
 	public void afterBegin(TransactionExecution transaction, @Nullable Throwable beginFailure) {
+		ThreadCommits watch = WATCH.get();
+		if (watch != null && beginFailure == null) {
+			watch.begun(transaction);
+		}
 		if (beginFailure == null && ThreadTransactions.isTransactionOpen()) {
 			// A reactive transaction may begin on a thread that has a blocking one
 			boolean ofThread = transaction instanceof TransactionStatus && transaction.isNewTransaction();
@@ -29,11 +38,19 @@ record TransactionListener(Object manager) implements TransactionExecutionListen
 
 	@Override
 	public void afterCommit(TransactionExecution transaction, @Nullable Throwable commitFailure) {
-		TransactionLocks.afterAllSynchronizations(transaction);
+		completed(transaction, commitFailure == null);
 	}
 
 	@Override
 	public void afterRollback(TransactionExecution transaction, @Nullable Throwable rollbackFailure) {
+		completed(transaction, false);
+	}
+
+	private static void completed(TransactionExecution transaction, boolean committed) {
+		ThreadCommits watch = WATCH.get();
+		if (watch != null) {
+			watch.completed(transaction, committed);
+		}
 		TransactionLocks.afterAllSynchronizations(transaction);
 	}
 

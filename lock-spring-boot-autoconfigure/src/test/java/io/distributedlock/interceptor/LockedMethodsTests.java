@@ -9,6 +9,7 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.interceptor.call.LockInterceptor;
 import io.distributedlock.interceptor.key.KeySettings;
 import io.distributedlock.interceptor.key.LockEvaluationContext;
+import io.distributedlock.once.Marks;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aop.framework.ProxyFactory;
@@ -46,7 +47,7 @@ class LockedMethodsTests {
 		ProxyFactory factory = new ProxyFactory(new Orders());
 		factory.setProxyTargetClass(true);
 		factory.addAdvice(new LockInterceptor(methods::find, SingletonSupplier.of(this.locks), () -> null, List::of,
-				null, null, false));
+				null, null, new Marks(() -> this.locks, new DefaultListableBeanFactory()), false));
 		Orders proxy = (Orders) factory.getProxy();
 		for (int i = 0; i < 100; i++) {
 			proxy.transfer("a", "b" + i);

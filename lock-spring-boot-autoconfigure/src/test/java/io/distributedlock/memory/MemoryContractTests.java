@@ -5,6 +5,7 @@ import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractOnceContract;
 import io.distributedlock.contract.AbstractSharedLockOperationsContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
 import io.distributedlock.job.AbstractJobsContract;
@@ -104,6 +105,16 @@ class MemoryContractTests {
 
 	@Nested
 	class FormerKeys extends AbstractFormerKeysContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	class Once extends AbstractOnceContract {
 
 		@Override
 		protected LockStore createStore() {

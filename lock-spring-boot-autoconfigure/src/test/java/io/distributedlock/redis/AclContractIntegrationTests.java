@@ -3,6 +3,7 @@ package io.distributedlock.redis;
 import io.distributedlock.contract.AbstractDeadlockContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractOnceContract;
 import io.distributedlock.contract.AbstractSharedLockOperationsContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
 import io.distributedlock.job.AbstractJobsContract;
@@ -121,6 +122,17 @@ class AclContractIntegrationTests {
 		Deadlocks() {
 			DocumentedUser.create(AclContractIntegrationTests.this.redis);
 		}
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	@Tag("full")
+	class Once extends AbstractOnceContract {
 
 		@Override
 		protected LockStore createStore() {

@@ -10,6 +10,7 @@ import io.distributedlock.OnContention;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.interceptor.key.LockKeyExpression;
 import io.distributedlock.job.Job;
+import io.distributedlock.once.OnceFor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
@@ -25,12 +26,14 @@ import org.jspecify.annotations.Nullable;
  * @param onContention what to do if another caller holds the lock
  * @param fallback the method to call instead, not null for {@link OnContention#FALLBACK}
  * @param onStoreFailure what to do if the store fails
+ * @param onceFor refuses the duplicates of a success, or null
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
 public record LockDefinition(String location, LockSpec spec, @Nullable LockKeyExpression key, @Nullable Job job,
-		boolean enabled, OnContention onContention, @Nullable Fallback fallback, OnStoreFailure onStoreFailure) {
+		boolean enabled, OnContention onContention, @Nullable Fallback fallback, OnStoreFailure onStoreFailure,
+		@Nullable OnceFor onceFor) {
 
 	/**
 	 * Determine the locks that a call needs.

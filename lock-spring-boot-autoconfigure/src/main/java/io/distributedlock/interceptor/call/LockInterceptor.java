@@ -26,6 +26,8 @@ import io.distributedlock.internal.ReleasingFuture;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing;
 import io.distributedlock.job.Jobs;
+import io.distributedlock.once.Marks;
+import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
@@ -67,11 +69,13 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	private final @Nullable Jobs jobs;
 
+	private final Marks marks;
+
 	private final boolean logContext;
 
 	private final Warnings warnings = new Warnings();
 
-	private final Executor jobCompletions = CompletionThreads.create();
+	private final Executor completions = CompletionThreads.create();
 
 	/**
 	 * Create an interceptor.
@@ -84,19 +88,21 @@ public final class LockInterceptor implements MethodInterceptor {
 	 * acquired
 	 * @param scopes finds the scopes of subscriptions, or null if there are none
 	 * @param jobs the records of scheduled jobs, or null if there are none
+	 * @param marks the marks of methods with {@code onceFor}
 	 * @param logContext whether to put the locks into the mapped diagnostic context
 	 */
 	public LockInterceptor(BiFunction<Method, Class<?>, @Nullable LockedMethod> methods,
 			SingletonSupplier<LockOperations> lockOperations,
 			Supplier<? extends @Nullable LockFailureHandler> failureHandler,
 			Supplier<List<LockFailureListener>> failureListeners, SubscriptionScope.@Nullable Finder scopes,
-			@Nullable Jobs jobs, boolean logContext) {
+			@Nullable Jobs jobs, Marks marks, boolean logContext) {
 		this.methods = methods;
 		this.lockOperations = lockOperations;
 		this.steps = new Steps(lockOperations);
 		this.failures = new LockFailures(failureHandler, failureListeners);
 		this.publishers = LockedResult.REACTOR_PRESENT
-				? new PublisherExecution(lockOperations, this.failures, scopes, jobs) : null;
+				? new PublisherExecution(lockOperations, this.failures, scopes, jobs, marks) : null;
+		this.marks = marks;
 		this.jobs = jobs;
 		this.logContext = logContext;
 	}
@@ -124,14 +130,18 @@ public final class LockInterceptor implements MethodInterceptor {
 			Assert.state(this.publishers != null, "Publishers need Reactor");
 			return this.publishers.run(invocation, call);
 		}
+		if (method.isOnce()) {
+			return run(invocation, call, new OnceSteps(this.lockOperations, new OnceCall(this.marks, call.marks()),
+					invocation, this.completions));
+		}
 		if (!method.isJob()) {
 			return run(invocation, call, this.steps);
 		}
 		Firing firing = Firing.current(this.jobs);
 		JobCall job = JobCall.of(call, this.jobs, firing);
 		try (Firing.Scope ignored = firing.inside().enter()) {
-			return run(invocation, job.call(), (job.run() != null)
-					? new JobSteps(this.lockOperations, job.run(), this.jobCompletions) : this.steps);
+			return run(invocation, job.call(),
+					(job.run() != null) ? new JobSteps(this.lockOperations, job.run(), this.completions) : this.steps);
 		}
 	}
 
@@ -155,6 +165,7 @@ public final class LockInterceptor implements MethodInterceptor {
 		section.setResult(result);
 		boolean future = call.method().result().isFuture();
 		if (future && result instanceof CompletionStage<?> stage && !isDone(stage)) {
+			steps.leaveThread();
 			LockLeases all = LockLeases.of(leases);
 			return releaseAfter(stage, all, call, (failure) -> steps.endAsync(all, failure));
 		}
@@ -266,7 +277,8 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	/**
 	 * The steps before and after the method. An ordinary call only acquires and releases
-	 * its locks, and {@link JobSteps} add the record of a job.
+	 * its locks. {@link JobSteps} add the record of a job, and {@link OnceSteps} the
+	 * marks of {@code onceFor}.
 	 */
 	static class Steps {
 
@@ -306,6 +318,13 @@ public final class LockInterceptor implements MethodInterceptor {
 		 */
 		void end(List<LockLease> leases, @Nullable Object future, @Nullable Throwable failure) {
 			release(leases, failure);
+		}
+
+		/**
+		 * Note that the method has returned an incomplete stage. {@link #endAsync}
+		 * follows on any thread.
+		 */
+		void leaveThread() {
 		}
 
 		/**

@@ -1,5 +1,6 @@
 package io.distributedlock.interceptor.call;
 
+import java.util.ArrayList;
 import java.util.List;
 
 import io.distributedlock.LockLease;
@@ -7,6 +8,7 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.OnLost;
 import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.once.OnceFor;
 
 /**
  * One call of a {@link LockedMethod}, with its keys.
@@ -22,6 +24,20 @@ record LockedCall(LockedMethod method, List<LockSpec> specs, List<LockDefinition
 	 */
 	LockDefinition definition(String key) {
 		return this.definitions.get(Math.max(indexOf(key), 0));
+	}
+
+	/**
+	 * Return the marks that this call leaves if it succeeds.
+	 */
+	List<OnceFor.Mark> marks() {
+		List<OnceFor.Mark> marks = new ArrayList<>();
+		for (int i = 0; i < this.specs.size(); i++) {
+			OnceFor onceFor = this.definitions.get(i).onceFor();
+			if (onceFor != null) {
+				marks.add(onceFor.mark(this.specs.get(i)));
+			}
+		}
+		return marks;
 	}
 
 	private int indexOf(String key) {

@@ -37,6 +37,8 @@ public final class LockedMethod {
 
 	private final boolean job;
 
+	private final boolean once;
+
 	private final @Nullable InvalidLockDefinitionException problem;
 
 	/**
@@ -57,6 +59,7 @@ public final class LockedMethod {
 		this.leaseParameter = (leaseParameter != null) ? new LeaseParameter(leaseParameter) : null;
 		this.result = result;
 		this.job = definitions.stream().anyMatch((definition) -> definition.job() != null);
+		this.once = definitions.stream().anyMatch((definition) -> definition.onceFor() != null);
 		this.problem = problem;
 		this.constantCall = (definitions.size() == 1 && definitions.get(0).isConstant())
 				? new LockedCall(this, List.of(definitions.get(0).spec()), definitions) : null;
@@ -85,6 +88,10 @@ public final class LockedMethod {
 
 	public boolean isJob() {
 		return this.job;
+	}
+
+	boolean isOnce() {
+		return this.once;
 	}
 
 	public @Nullable InvalidLockDefinitionException problem() {
@@ -118,7 +125,8 @@ public final class LockedMethod {
 
 	/**
 	 * Compute the keys of a call. They are sorted, so that two calls cannot wait for each
-	 * other. If a key occurs twice, the annotation with the fewest permits counts.
+	 * other. If a key occurs twice, the annotation with the fewest permits counts, or one
+	 * with {@code onceFor}.
 	 * @param invocation the call
 	 * @return the call and its locks
 	 * @throws InvalidLockKeyException if there is no valid key
@@ -145,7 +153,7 @@ public final class LockedMethod {
 			for (LockSpec spec : (i == 0) ? first : definition.specs(invocation)) {
 				LockSpec other = specs.get(spec.key());
 				specs.merge(spec.key(), spec, KeySpellings::merge);
-				if (other == null || spec.permits() < other.permits()) {
+				if (other == null || spec.permits() < other.permits() || definition.onceFor() != null) {
 					origins.put(spec.key(), definition);
 				}
 			}

@@ -11,6 +11,8 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.job.Firing;
 import io.distributedlock.job.JobRun;
 import io.distributedlock.job.Jobs;
+import io.distributedlock.once.Marks;
+import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -40,12 +42,15 @@ final class PublisherExecution {
 
 	private final @Nullable Jobs jobs;
 
+	private final Marks marks;
+
 	PublisherExecution(SingletonSupplier<LockOperations> lockOperations, LockFailures failures,
-			SubscriptionScope.@Nullable Finder scopes, @Nullable Jobs jobs) {
+			SubscriptionScope.@Nullable Finder scopes, @Nullable Jobs jobs, Marks marks) {
 		this.lockOperations = lockOperations;
 		this.failures = failures;
 		this.scopes = scopes;
 		this.jobs = jobs;
+		this.marks = marks;
 	}
 
 	Object run(MethodInvocation invocation, LockedCall call) {
@@ -57,7 +62,51 @@ final class PublisherExecution {
 
 	private Publisher<Object> locked(MethodInvocation invocation, LockedCall call) {
 		LockedResult result = call.method().result();
+		if (call.method().isOnce()) {
+			Flux<Object> runs = Flux.deferContextual((context) -> once(invocation, call, context));
+			return result.many() ? runs : runs.singleOrEmpty();
+		}
 		return result.many() ? many(invocation, call, result.adapter()) : one(invocation, call, result.adapter());
+	}
+
+	private Flux<Object> once(MethodInvocation invocation, LockedCall call, ContextView context) {
+		OnceCall once = new OnceCall(this.marks, call.marks());
+		ReactiveAdapter adapter = call.method().result().adapter();
+		Function<LockException, Publisher<Object>> refuse = (reason) -> refuse(reason, invocation, call);
+		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, call, context)), (locks) -> {
+			LockException reason = locks.reason();
+			if (reason != null) {
+				return refuse.apply(reason);
+			}
+			Flux<Object> body = Flux.defer(() -> {
+				once.begin();
+				if (this.scopes != null) {
+					this.scopes.watchCommits(invocation, context, locks.innerScopes(), once);
+				}
+				Publisher<Object> result = body(locks, invocation, call, adapter);
+				return call.method().result().many() ? result : Mono.fromDirect(result);
+			});
+			return after(() -> once.check(locks.leases()),
+					(call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo),
+					(refusal) -> release(locks).thenMany(Flux.defer(() -> refuse.apply(refusal))));
+		}, (locks) -> releaseAfter(() -> once.end(true), locks),
+				(locks, failure) -> releaseAfter(() -> once.end(false), locks),
+				(locks) -> releaseAfter(once::cancelled, locks));
+		return after(once::peek, locked, refuse);
+	}
+
+	private static Mono<?> releaseAfter(Supplier<CompletableFuture<?>> last, SubscriptionLocks locks) {
+		return Mono.fromCompletionStage(locks.releaseAfter(() -> step(last).toFuture()));
+	}
+
+	private Publisher<Object> refuse(LockException reason, MethodInvocation invocation, LockedCall call) {
+		try {
+			return publisher(this.failures.handle(reason, ((ProxyMethodInvocation) invocation).invocableClone(), call),
+					call.method().result().adapter());
+		}
+		catch (Throwable ex) {
+			return Mono.error(ex);
+		}
 	}
 
 	private Publisher<Object> job(MethodInvocation invocation, LockedCall call) {
@@ -91,16 +140,7 @@ final class PublisherExecution {
 
 	private Publisher<Object> skipJob(LockException reason, MethodInvocation invocation, LockedCall call, JobRun run) {
 		Throwable earlier = run.earlierFailure();
-		try {
-			return (earlier != null) ? Mono.error(earlier)
-					: publisher(
-							this.failures.handle(run.reasonToReport(reason),
-									((ProxyMethodInvocation) invocation).invocableClone(), call),
-							call.method().result().adapter());
-		}
-		catch (Throwable ex) {
-			return Mono.error(ex);
-		}
+		return (earlier != null) ? Mono.error(earlier) : refuse(run.reasonToReport(reason), invocation, call);
 	}
 
 	private static Mono<?> endJob(JobRun run, SubscriptionLocks locks, @Nullable Throwable failure) {
@@ -117,8 +157,8 @@ final class PublisherExecution {
 	}
 
 	/**
-	 * Take a step of a job. It may end on a thread of the store, which must not run code
-	 * of the application.
+	 * Take a step of a job or of {@code onceFor}. It may end on a thread of the store,
+	 * which must not run code of the application.
 	 */
 	private static Mono<?> step(Supplier<CompletableFuture<?>> step) {
 		return Mono.defer(() -> Mono.fromFuture(step.get(), true)).publishOn(Schedulers.boundedElastic());

@@ -407,12 +407,28 @@ final class SubscriptionLocks {
 	 * wait for a transaction that the subscription has abandoned
 	 */
 	CompletionStage<?> release() {
+		return afterInnerScopes(() -> leave(true));
+	}
+
+	/**
+	 * Release all locks like {@link #release()}, after a step that needs the outcome of
+	 * the inner scopes.
+	 */
+	CompletionStage<?> releaseAfter(Supplier<CompletionStage<?>> last) {
+		return afterInnerScopes(() -> last.get().handle((done, failure) -> true).thenCompose(this::leave));
+	}
+
+	SubscriptionScope.@Nullable InnerScopes innerScopes() {
+		return this.innerScopes;
+	}
+
+	private CompletionStage<?> afterInnerScopes(Supplier<CompletionStage<?>> end) {
 		CompletionStage<?> open = (this.innerScopes != null)
 				? this.innerScopes.whenEnded(this.call.specs().get(0).key()) : null;
 		if (open == null) {
-			return leave(true);
+			return end.get();
 		}
-		open.whenComplete((ended, failure) -> leave(true));
+		open.handle((ended, failure) -> end).thenCompose(Supplier::get);
 		return CompletableFuture.completedStage(null);
 	}
 

@@ -10,6 +10,7 @@ import java.util.function.Supplier;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
+import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import reactor.util.context.Context;
@@ -108,6 +109,17 @@ public abstract class SubscriptionScope {
 		 */
 		default @Nullable InnerScopes watchInnerScopes() {
 			return null;
+		}
+
+		/**
+		 * Tell a subscription with {@code onceFor} how its scopes end.
+		 * @param invocation the call, which is about to run
+		 * @param context the context of the subscription
+		 * @param inner the result of {@link #watchInnerScopes()} for it
+		 * @param call is told about the scopes
+		 */
+		default void watchCommits(MethodInvocation invocation, ContextView context, @Nullable InnerScopes inner,
+				OnceCall call) {
 		}
 
 	}

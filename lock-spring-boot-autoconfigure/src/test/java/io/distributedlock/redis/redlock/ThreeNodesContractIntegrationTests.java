@@ -11,6 +11,7 @@ import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractOnceContract;
 import io.distributedlock.contract.AbstractSharedLockOperationsContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
 import io.distributedlock.engine.LockTemplate;
@@ -193,6 +194,22 @@ class ThreeNodesContractIntegrationTests {
 		@Override
 		protected LockStore createStore() {
 			return store();
+		}
+
+	}
+
+	@Nested
+	@Tag("full")
+	class Once extends AbstractOnceContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+		@Override
+		protected boolean limitsPermits() {
+			return false;
 		}
 
 	}

@@ -1,0 +1,55 @@
+package io.distributedlock;
+
+import java.time.Duration;
+import java.util.List;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The method has already succeeded for this key, and its {@link DistributedLock#onceFor()
+ * onceFor} is not over. Unlike after a busy lock, the caller should not try again.
+ *
+ * @since 0.1.0
+ */
+public class DuplicateCallException extends LockNotAcquiredException {
+
+	private final String method;
+
+	private final @Nullable Duration remaining;
+
+	/**
+	 * Create the exception.
+	 * @param key the key of the lock
+	 * @param method the method, as the message shows it
+	 * @param waited how long the caller waited for the outcome of the first call
+	 * @param remaining for how long calls are still refused, or null if that is unknown
+	 */
+	public DuplicateCallException(String key, String method, Duration waited, @Nullable Duration remaining) {
+		super("%s has already run for lock '%s', so this call was refused as a duplicate. Do not repeat it%s."
+			.formatted(method, key,
+					(remaining != null) ? "; the method can run again in %d ms".formatted(remaining.toMillis()) : ""),
+				key, waited, null, null, List.of());
+		this.method = method;
+		this.remaining = remaining;
+	}
+
+	/**
+	 * Return for how long calls are still refused.
+	 * @return the time, or null if it is unknown, as when the first call still awaits the
+	 * commit of the caller's own transaction
+	 */
+	public @Nullable Duration getRemaining() {
+		return this.remaining;
+	}
+
+	/**
+	 * {@inheritDoc}
+	 * @hidden
+	 */
+	@InternalApi
+	@Override
+	public LockNotAcquiredException restate(String key, Duration waited) {
+		return new DuplicateCallException(key, this.method, waited, this.remaining);
+	}
+
+}

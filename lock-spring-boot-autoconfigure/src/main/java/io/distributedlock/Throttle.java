@@ -1,0 +1,53 @@
+package io.distributedlock;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+
+import io.distributedlock.internal.Futures;
+
+import org.springframework.util.Assert;
+
+/**
+ * Takes a lock that no thread owns, and leaves it to the store for a period.
+ */
+final class Throttle {
+
+	private Throttle() {
+	}
+
+	static CompletableFuture<Boolean> passAsync(LockOperations operations, LockSpec spec, Duration period) {
+		LockSpec.checkHold("period", period);
+		Assert.isTrue(spec.permits() != Integer.MAX_VALUE,
+				() -> "Lock '%s' is shared, so it would throttle nothing. Make it exclusive, or set its permits."
+					.formatted(LockException.printable(spec.key())));
+		LockSpec kept = spec.withMinHold(null)
+			.withMaxHold(period)
+			.withMinHold(period)
+			.withTtl(period)
+			.withRenew(false)
+			.withWaitTime(Duration.ZERO);
+		// The release only ends the lease in this JVM: the shortest hold keeps the lock
+		return operations.tryAcquireAsync(kept)
+			.thenCompose((lease) -> lease.map((granted) -> granted.releaseAsync().thenApply((outcome) -> true))
+				.orElseGet(() -> CompletableFuture.completedStage(false)));
+	}
+
+	static boolean pass(LockOperations operations, LockSpec spec, Duration period) {
+		LockThreads.refuseToBlock(spec.key(), "Use throttleAsync.");
+		if (Thread.currentThread().isInterrupted()) {
+			throw new LockInterruptedException(spec.key());
+		}
+		try {
+			return operations.throttleAsync(spec, period).get();
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+			throw new LockInterruptedException(spec.key());
+		}
+		catch (ExecutionException ex) {
+			throw (Futures.unwrapAll(ex) instanceof RuntimeException cause) ? cause : new IllegalStateException(ex);
+		}
+	}
+
+}

@@ -1,0 +1,109 @@
+package io.distributedlock.interceptor.call;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+
+import io.distributedlock.LockLease;
+import io.distributedlock.LockLeases;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockThreads;
+import io.distributedlock.LockedSection;
+import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.once.OnceCall;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * The steps around one blocking call of a method with {@code onceFor}.
+ */
+final class OnceSteps extends LockInterceptor.Steps {
+
+	private final OnceCall call;
+
+	private final MethodInvocation invocation;
+
+	private final Executor completions;
+
+	private @Nullable Runnable endOfWatch;
+
+	OnceSteps(SingletonSupplier<LockOperations> lockOperations, OnceCall call, MethodInvocation invocation,
+			Executor completions) {
+		super(lockOperations);
+		this.call = call;
+		this.invocation = invocation;
+		this.completions = completions;
+	}
+
+	@Override
+	List<LockLease> begin(LockedSection section, List<LockSpec> specs) {
+		LockThreads.refuseToBlock(specs.get(0).key(), "Let the @DistributedLock method return a Mono or Flux.");
+		await(this.call.peek());
+		List<LockLease> leases = super.begin(section, specs);
+		if (leases.isEmpty()) {
+			return leases;
+		}
+		try {
+			await(this.call.check(leases));
+			this.endOfWatch = this.call.beginOnThread(this.invocation);
+			return leases;
+		}
+		catch (Throwable ex) {
+			// Unlike a release, this does not wait for the transaction of the duplicate
+			leases.stream()
+				.map(ThreadBoundLease::discardAsync)
+				.toList()
+				.forEach((release) -> release.toCompletableFuture().join());
+			throw ex;
+		}
+	}
+
+	private static void await(CompletableFuture<?> step) {
+		try {
+			step.join();
+		}
+		catch (CompletionException ex) {
+			if (ex.getCause() instanceof RuntimeException cause) {
+				// It was created on a thread of the store
+				cause.fillInStackTrace();
+				throw cause;
+			}
+			throw ex;
+		}
+	}
+
+	@Override
+	void end(List<LockLease> leases, @Nullable Object future, @Nullable Throwable failure) {
+		try {
+			endWatch();
+			this.call.end(failure == null && JobCall.failureIn(future) == null).join();
+		}
+		finally {
+			release(leases, failure);
+		}
+	}
+
+	@Override
+	void leaveThread() {
+		endWatch();
+		this.call.expectSuccess();
+	}
+
+	private void endWatch() {
+		if (this.endOfWatch != null) {
+			this.endOfWatch.run();
+		}
+	}
+
+	@Override
+	CompletionStage<?> endAsync(LockLeases leases, @Nullable Throwable failure) {
+		// The caller's stages must not run on the timer, which repeats a failed mark
+		return this.call.end(failure == null).thenComposeAsync((marked) -> leases.releaseAsync(), this.completions);
+	}
+
+}

@@ -1,0 +1,199 @@
+package io.distributedlock.once;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+import io.distributedlock.DuplicateCallException;
+import io.distributedlock.InternalApi;
+import io.distributedlock.LockLease;
+import io.distributedlock.once.OnceFor.Mark;
+import org.aopalliance.intercept.MethodInvocation;
+
+/**
+ * One call of a method with {@code onceFor}. It {@link #peek() peeks} before it waits for
+ * its locks, {@link #check checks} when it has them, and leaves its marks if it succeeds.
+ * <p>
+ * Success takes two events if the call is part of its caller's transaction: the
+ * {@link #end end} of the method, and the {@link #callerCompleted commit}. They come in
+ * any order and on any threads. Each keeps the locks until its stage has completed, so
+ * the marks are there before the next holder looks.
+ *
+ * @since 0.1.0
+ * @hidden
+ */
+@InternalApi
+public final class OnceCall {
+
+	private final long start = System.nanoTime();
+
+	private final Marks store;
+
+	private final List<Mark> marks;
+
+	private final Map<String, Long> tokens = new HashMap<>();
+
+	/**
+	 * Whether the method has begun, and its outcome is open.
+	 */
+	private boolean open;
+
+	private boolean returned;
+
+	private boolean awaitsCaller;
+
+	private boolean committed;
+
+	private boolean rolledBack;
+
+	private boolean endsWithCommit;
+
+	/**
+	 * Create a call.
+	 * @param store the marks of the application
+	 * @param marks the marks of this call, at least one
+	 */
+	public OnceCall(Marks store, List<Mark> marks) {
+		this.store = store;
+		this.marks = marks;
+	}
+
+	/**
+	 * Refuse a duplicate that need not wait for its locks.
+	 * @return a stage that fails only with a {@link DuplicateCallException}
+	 */
+	public CompletableFuture<Void> peek() {
+		return this.store.peek(this.marks);
+	}
+
+	/**
+	 * Refuse a duplicate that has its locks.
+	 * @param leases the leases of the call
+	 * @return a stage that fails with a {@link DuplicateCallException}, or with the
+	 * failure of the store
+	 */
+	public CompletableFuture<Void> check(List<LockLease> leases) {
+		leases.forEach((lease) -> this.tokens.put(lease.key(), lease.fencingToken()));
+		return this.store.check(this.marks, this.tokens, this.start);
+	}
+
+	/**
+	 * Record that the method begins.
+	 */
+	public synchronized void begin() {
+		this.open = true;
+	}
+
+	/**
+	 * Record that the method begins on the current thread, and watch its transactions.
+	 * @param invocation the call
+	 * @return must be run on this thread when the method has returned or thrown
+	 */
+	public Runnable beginOnThread(MethodInvocation invocation) {
+		begin();
+		return this.store.watchCommits(invocation, this);
+	}
+
+	/**
+	 * Record that the method has returned to its caller, which may call it again under
+	 * the same lease before the outcome is known.
+	 */
+	public synchronized void expectSuccess() {
+		if (this.open) {
+			this.store.expect(this.marks, this.tokens);
+		}
+	}
+
+	/**
+	 * Record the end of a writing transaction that began directly in the method. A
+	 * rollback without an exception fails the call, unless another one has committed.
+	 * @param committed whether it has committed
+	 */
+	public synchronized void ownCompleted(boolean committed) {
+		this.committed |= committed;
+		this.rolledBack |= !committed;
+		// Only now is it certain that the method has suspended the caller's transaction
+		this.awaitsCaller &= !this.endsWithCommit;
+	}
+
+	/**
+	 * Record that one transaction spans the whole method, so its commit is a success even
+	 * if the subscriber has left.
+	 */
+	public synchronized void endsWithCommit() {
+		this.endsWithCommit = true;
+	}
+
+	/**
+	 * Record that the work of the method is part of its caller's transaction.
+	 * {@link #callerCompleted} must follow.
+	 */
+	public synchronized void joinCaller() {
+		this.awaitsCaller = true;
+	}
+
+	/**
+	 * Record the end of the caller's transaction.
+	 * @param committed whether it has committed the work of the method
+	 * @return a stage that does not fail. The locks must be kept until it completes
+	 */
+	public CompletableFuture<Void> callerCompleted(boolean committed) {
+		boolean succeeded;
+		synchronized (this) {
+			this.awaitsCaller = false;
+			succeeded = decide(committed);
+		}
+		return markIf(succeeded);
+	}
+
+	/**
+	 * Record the end of the method, or of its future or publisher. Does nothing if it has
+	 * not begun.
+	 * @param normally whether it has ended without an exception
+	 * @return a stage that does not fail. The locks must be kept until it completes
+	 */
+	public CompletableFuture<Void> end(boolean normally) {
+		boolean succeeded;
+		synchronized (this) {
+			this.returned = true;
+			succeeded = decide(normally && (this.committed || !this.rolledBack));
+			expectSuccess();
+		}
+		return markIf(succeeded);
+	}
+
+	/**
+	 * Record that the subscriber has cancelled, after the transactions of the method have
+	 * completed.
+	 * @return a stage that does not fail. The locks must be kept until it completes
+	 */
+	public CompletableFuture<Void> cancelled() {
+		boolean done;
+		synchronized (this) {
+			done = this.endsWithCommit && this.committed;
+		}
+		return end(done);
+	}
+
+	/**
+	 * Close the call if an event has failed or was the last one.
+	 * @return whether the call has succeeded with this event
+	 */
+	private boolean decide(boolean good) {
+		if (!this.open || (good && (!this.returned || this.awaitsCaller))) {
+			return false;
+		}
+		this.open = false;
+		if (!good) {
+			this.store.forget(this.marks, this.tokens);
+		}
+		return good;
+	}
+
+	private CompletableFuture<Void> markIf(boolean succeeded) {
+		return succeeded ? this.store.write(this.marks).thenRun(() -> this.store.forget(this.marks, this.tokens))
+				: CompletableFuture.completedFuture(null);
+	}
+
+}

@@ -1,0 +1,98 @@
+package io.distributedlock.transaction;
+
+import java.util.concurrent.atomic.AtomicInteger;
+
+import io.distributedlock.once.OnceCall;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+
+import org.springframework.core.Ordered;
+import org.springframework.transaction.reactive.TransactionSynchronization;
+
+/**
+ * Tells a subscription with {@code onceFor} how a reactive transaction ends. It comes
+ * first and acts at the commit, because Spring skips all later synchronizations if one
+ * fails after the commit.
+ */
+abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
+
+	/**
+	 * Watch the transaction of which a call is a part.
+	 */
+	static TransactionSynchronization ofCaller(OnceCall call) {
+		return new ReactiveCommits() {
+
+			@Override
+			Mono<Void> completed(boolean committed) {
+				// The future may complete on a thread that must not run code of the
+				// application
+				return Mono.fromFuture(() -> call.callerCompleted(committed), true)
+					.publishOn(Schedulers.boundedElastic());
+			}
+
+		};
+	}
+
+	/**
+	 * Watch all transactions that begin in a call.
+	 */
+	static TransactionSynchronization inside(OnceCall call) {
+		return new Inside(call);
+	}
+
+	abstract Mono<Void> completed(boolean committed);
+
+	@Override
+	public Mono<Void> afterCommit() {
+		return completed(true);
+	}
+
+	@Override
+	public Mono<Void> afterCompletion(int status) {
+		return (status != STATUS_COMMITTED) ? completed(false) : Mono.empty();
+	}
+
+	@Override
+	public int getOrder() {
+		return Ordered.HIGHEST_PRECEDENCE;
+	}
+
+	private static final class Inside extends ReactiveCommits {
+
+		private final AtomicInteger suspended = new AtomicInteger();
+
+		private final OnceCall call;
+
+		private volatile boolean readOnly;
+
+		Inside(OnceCall call) {
+			this.call = call;
+		}
+
+		@Override
+		public Mono<Void> suspend() {
+			return Mono.fromRunnable(this.suspended::incrementAndGet);
+		}
+
+		@Override
+		public Mono<Void> resume() {
+			return Mono.fromRunnable(this.suspended::decrementAndGet);
+		}
+
+		@Override
+		public Mono<Void> beforeCommit(boolean readOnly) {
+			return Mono.fromRunnable(() -> this.readOnly = readOnly);
+		}
+
+		@Override
+		Mono<Void> completed(boolean committed) {
+			return Mono.fromRunnable(() -> {
+				if (this.suspended.get() == 0 && !(committed && this.readOnly)) {
+					this.call.ownCompleted(committed);
+				}
+			});
+		}
+
+	}
+
+}

@@ -1,0 +1,625 @@
+package io.distributedlock.once;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+
+import io.distributedlock.DistributedLock;
+import io.distributedlock.DuplicateCallException;
+import io.distributedlock.InvalidLockDefinitionException;
+import io.distributedlock.LockInterruptedException;
+import io.distributedlock.LockMode;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.OnContention;
+import io.distributedlock.OnStoreFailure;
+import io.distributedlock.ScheduledLock;
+import io.distributedlock.interceptor.LockAdvisor;
+import io.distributedlock.test.AutoConfigureTestLocks;
+import io.distributedlock.test.Simulation;
+import io.distributedlock.test.TestLocks;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.AdditionalAnswers;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.interceptor.TransactionAspectSupport;
+import org.springframework.transaction.reactive.AbstractReactiveTransactionManager;
+import org.springframework.transaction.reactive.GenericReactiveTransaction;
+import org.springframework.transaction.reactive.TransactionalOperator;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatException;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.mockito.Mockito.mock;
+
+/**
+ * Tests what counts as a success for {@code onceFor}, and what a duplicate gets.
+ */
+@SpringBootTest(webEnvironment = SpringBootTest.WebEnvironment.NONE, classes = OnceForTests.Application.class,
+		properties = { "distributed-lock.locks.configured.once-for=1m", "distributed-lock.locks.off.once-for=0" })
+@AutoConfigureTestLocks
+@Timeout(60)
+class OnceForTests {
+
+	private static final String ID = "7";
+
+	private static final Callable<String> PAID = () -> "paid";
+
+	private static final Callable<String> ROLLED_BACK = () -> {
+		TransactionAspectSupport.currentTransactionStatus().setRollbackOnly();
+		return "declined";
+	};
+
+	@Autowired
+	private Orders orders;
+
+	@Autowired
+	private TestLocks locks;
+
+	@Autowired
+	private PlatformTransactionManager manager;
+
+	@Autowired
+	private Replies replies;
+
+	@Test
+	void duplicateDoesNotWaitForABusyLock() throws Exception {
+		this.orders.pay(ID, PAID);
+		this.locks.holdElsewhere("order::7");
+		assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> this.orders.pay(ID, PAID))
+			.withMessageContaining("Orders.pay has already run for lock 'order::7'")
+			.satisfies((ex) -> assertThat(ex.restate("other", Duration.ZERO)).hasSameClassAs(ex));
+	}
+
+	@Test
+	void fallbackCanTellADuplicateFromABusyLock() {
+		try (Simulation busy = this.locks.holdElsewhere("order::7")) {
+			assertThat(this.orders.confirm(ID)).isEqualTo("busy");
+		}
+		assertThat(this.orders.confirm(ID)).isEqualTo("confirmed");
+		assertThat(this.orders.confirm(ID)).isEqualTo("duplicate");
+	}
+
+	@Test
+	void propertiesSwitchItOnAndOff() {
+		this.orders.configured();
+		assertDuplicate(this.orders::configured);
+		this.orders.off();
+		this.orders.off();
+	}
+
+	@Test
+	void oneUsedKeyRefusesTheCallAndARefusalUsesNone() {
+		this.orders.payAll(IntStream.range(0, 600).mapToObj((i) -> "a" + i).toList());
+		assertDuplicate(() -> this.orders.payAll(List.of("a99", "b")));
+		this.orders.payAll(List.of("b", "c".repeat(LockSpec.MAX_KEY_LENGTH)));
+		assertDuplicate(() -> this.orders.payAll(List.of("c".repeat(LockSpec.MAX_KEY_LENGTH))));
+	}
+
+	@Test
+	void onlyTheKeysOfItsOwnAnnotationCount() {
+		this.orders.transfer("account", "request-1");
+		this.orders.transfer("account", "request-2");
+		assertDuplicate(() -> this.orders.transfer("other", "request-2"));
+		this.orders.transfer("same", "same");
+		assertDuplicate(() -> this.orders.transfer("same", "same"));
+	}
+
+	@Test
+	void reentryIsPartOfTheCall() throws Exception {
+		assertThat(this.orders.pay(ID, () -> this.orders.pay(ID, PAID))).isEqualTo("paid");
+		assertDuplicate(() -> this.orders.pay(ID, PAID));
+	}
+
+	@Test
+	void rollbackWithoutAnExceptionIsAFailure() throws Exception {
+		assertThat(this.orders.pay(ID, ROLLED_BACK)).isEqualTo("declined");
+		assertRunsOnce();
+	}
+
+	@Test
+	void checkedExceptionIsAFailureAlthoughItCommits() throws Exception {
+		assertThatIOException().isThrownBy(() -> this.orders.pay(ID, () -> {
+			throw new IOException();
+		}));
+		assertRunsOnce();
+	}
+
+	@Test
+	void failedCommitIsAFailure() throws Exception {
+		assertThatIllegalStateException().isThrownBy(() -> this.orders.pay(ID, OnceForTests::failTheCommit));
+		assertThatIllegalStateException().isThrownBy(() -> inTransaction(() -> {
+			this.orders.pay(ID, PAID);
+			return failTheCommit();
+		}));
+		assertRunsOnce();
+	}
+
+	@Test
+	void transactionOfTheCallerDecides() throws Exception {
+		inTransaction(() -> this.orders.pay(ID, PAID) + ROLLED_BACK.call());
+		inTransaction(() -> {
+			this.orders.pay(ID, PAID);
+			assertDuplicate(() -> this.orders.pay(ID, PAID));
+			return "commit";
+		});
+		assertDuplicate(() -> this.orders.pay(ID, PAID));
+	}
+
+	@Test
+	void duplicateWaitsForTheCommitOfTheFirstCaller() throws Exception {
+		AtomicReference<CompletableFuture<?>> duplicate = new AtomicReference<>();
+		inTransaction(() -> {
+			this.orders.payLater(ID, CompletableFuture.completedFuture("paid"));
+			duplicate.set(CompletableFuture.supplyAsync(() -> this.orders.payLater(ID, new CompletableFuture<>()))
+				.thenCompose((future) -> future));
+			this.locks.awaitWaiter("order::7");
+			return "commit";
+		});
+		assertThatException().isThrownBy(duplicate.get()::get).withCauseInstanceOf(DuplicateCallException.class);
+	}
+
+	@Test
+	void ownTransactionDecidesDespiteThatOfTheCaller() throws Exception {
+		inTransaction(() -> this.orders.payAlone(ID, ROLLED_BACK));
+		inTransaction(() -> this.orders.payAlone(ID, PAID) + ROLLED_BACK.call());
+		assertDuplicate(() -> this.orders.payAlone(ID, PAID));
+	}
+
+	@Test
+	void transactionBesideThatOfTheMethodDoesNotCount() throws Exception {
+		this.orders.pay(ID, () -> this.orders.payAlone("8", PAID) + ROLLED_BACK.call());
+		this.orders.pay(ID, () -> this.orders.payAlone("9", ROLLED_BACK));
+		assertDuplicate(() -> this.orders.pay(ID, PAID));
+	}
+
+	@Test
+	void rollbackToASavepointFailsOnlyTheCallsAfterIt() throws Exception {
+		TransactionTemplate nested = new TransactionTemplate(this.manager);
+		nested.setPropagationBehavior(TransactionDefinition.PROPAGATION_NESTED);
+		inTransaction(() -> {
+			this.orders.pay("before", PAID);
+			nested.executeWithoutResult((status) -> {
+				this.orders.confirm(ID);
+				status.setRollbackOnly();
+			});
+			return this.orders.payNested(ID, ROLLED_BACK);
+		});
+		assertDuplicate(() -> this.orders.pay("before", PAID));
+		assertThat(this.orders.confirm(ID)).isEqualTo("confirmed");
+		assertThat(this.orders.payNested(ID, PAID)).isEqualTo("paid");
+	}
+
+	@Test
+	void futureDecidesWhenItCompletes() throws Exception {
+		this.orders.payLater(ID, CompletableFuture.failedFuture(new IOException()));
+		CompletableFuture<String> failing = new CompletableFuture<>();
+		CompletableFuture<String> failed = this.orders.payLater(ID, failing);
+		failing.completeExceptionally(new IOException());
+		assertThatException().isThrownBy(failed::get).withCauseInstanceOf(IOException.class);
+		CompletableFuture<String> work = new CompletableFuture<>();
+		AtomicReference<CompletableFuture<String>> paid = new AtomicReference<>();
+		inTransaction(() -> {
+			paid.set(this.orders.payLater(ID, work));
+			assertThat(this.orders.payLater(ID, work)).isCompletedExceptionally();
+			return "commit";
+		});
+		work.complete("paid");
+		assertThat(paid.get().get()).isEqualTo("paid");
+		assertThatException().isThrownBy(this.orders.payLater(ID, work)::get)
+			.withCauseInstanceOf(DuplicateCallException.class);
+	}
+
+	@Test
+	void publisherSucceedsOnlyIfItCompletes() {
+		assertThatIllegalStateException()
+			.isThrownBy(this.orders.stream(ID, Flux.error(new IllegalStateException()))::blockLast);
+		assertThat(this.orders.stream(ID, Flux.just(1).concatWith(Flux.never())).blockFirst()).isOne();
+		Flux<Integer> empty = this.orders.stream(ID, Flux.empty());
+		assertThat(empty.blockLast()).isNull();
+		assertDuplicate(empty::blockLast);
+	}
+
+	@Test
+	void waitingSubscriptionIsRefused() {
+		Sinks.One<String> work = Sinks.one();
+		CompletableFuture<String> first = this.orders.charge(ID, work.asMono()).toFuture();
+		await().until(() -> work.currentSubscriberCount() == 1);
+		CompletableFuture<String> second = this.orders.charge(ID, Mono.just("again")).toFuture();
+		this.locks.awaitWaiter("order::7");
+		work.tryEmitValue("paid");
+		assertThat(first.join()).isEqualTo("paid");
+		assertThatException().isThrownBy(second::get).withCauseInstanceOf(DuplicateCallException.class);
+	}
+
+	@Test
+	void reactiveRollbackIsAFailure() {
+		TransactionalOperator transaction = TransactionalOperator.create(this.replies);
+		this.orders.stream(ID, transaction.execute((status) -> {
+			status.setRollbackOnly();
+			return Mono.just(1);
+		})).blockLast();
+		Flux<Integer> call = this.orders.stream(ID, Flux.just(1));
+		transaction.execute((status) -> call.doOnComplete(status::setRollbackOnly)).blockLast();
+		assertThat(transaction.transactional(call.concatWith(call.onErrorReturn(DuplicateCallException.class, 0)))
+			.collectList()
+			.block()).containsExactly(1, 0);
+		assertDuplicate(call::blockLast);
+	}
+
+	@Test
+	void reactiveTransactionBesideThatOfTheMethodDoesNotCount() {
+		TransactionTemplate independent = new TransactionTemplate();
+		independent.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+		Flux<Integer> audit = TransactionalOperator.create(this.replies, independent).transactional(Flux.just(1));
+		this.orders
+			.stream(ID,
+					TransactionalOperator.create(this.replies)
+						.execute((status) -> audit.doOnComplete(status::setRollbackOnly)))
+			.blockLast();
+		assertThat(this.orders.stream(ID, Flux.just(2)).blockLast()).isEqualTo(2);
+	}
+
+	@Test
+	void commitIsASuccessAlthoughTheSubscriberHasLeft() {
+		Sinks.Empty<Void> reply = Sinks.empty();
+		this.replies.commit.set(reply.asMono());
+		Disposable first = this.orders.charge(ID, Mono.just("paid")).subscribe();
+		await().until(() -> reply.currentSubscriberCount() == 1);
+		first.dispose();
+		reply.tryEmitEmpty();
+		assertDuplicate(this.orders.charge(ID, Mono.just("again"))::block);
+	}
+
+	@Test
+	void markOutlastsAShortOutage() throws Exception {
+		AtomicReference<Simulation> outage = new AtomicReference<>();
+		CompletableFuture<String> work = new CompletableFuture<>();
+		CompletableFuture<String> paid = this.orders.payLater(ID, work);
+		outage.set(this.locks.outage());
+		work.complete("paid");
+		await().during(Duration.ofMillis(150)).until(() -> !paid.isDone());
+		outage.get().close();
+		assertThat(paid.get()).isEqualTo("paid");
+		assertThat(this.orders.payLater(ID, work)).isCompletedExceptionally();
+	}
+
+	@Test
+	void outageNeitherHidesASuccessNorStopsAnUnlockedCall() {
+		AtomicInteger runs = new AtomicInteger();
+		this.orders.send(ID, () -> {
+			this.locks.outage();
+			runs.incrementAndGet();
+		});
+		this.orders.send(ID, runs::incrementAndGet);
+		assertThat(runs).hasValue(2);
+	}
+
+	@Test
+	void worksWithOtherOperations() throws Exception {
+		Orders decorated = proxy(new Orders(),
+				mock(LockOperations.class, AdditionalAnswers.delegatesTo(this.locks.operations())));
+		decorated.pay(ID, PAID);
+		assertDuplicate(() -> decorated.pay(ID, PAID));
+		assertThat(proxy(new Orders(), mock()).pay(ID, PAID)).isEqualTo("paid");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "Shared, several callers", "Held, minHold", "Job, job", "Brief, out of range",
+			"Lasting, no lock for longer" })
+	void contradictionsAreRefused(String name, String problem) throws Exception {
+		Runnable bean = (Runnable) Class.forName(OnceForTests.class.getName() + "$" + name)
+			.getDeclaredConstructor()
+			.newInstance();
+		assertThatExceptionOfType(InvalidLockDefinitionException.class).isThrownBy(() -> proxy(bean, mock()).run())
+			.withMessageContaining("onceFor")
+			.withMessageContaining(problem);
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "PT0S", "PT0.099S", "P366D" })
+	void throttleRefusesAPeriodOutOfRange(Duration period) {
+		assertThatIllegalArgumentException()
+			.isThrownBy(() -> this.locks.operations().throttle(LockSpec.of("a"), period))
+			.withMessageContaining("'period'");
+	}
+
+	@Test
+	void throttleFailsInsteadOfGuessing() {
+		LockOperations operations = this.locks.operations();
+		LockSpec sms = LockSpec.of("sms");
+		Duration period = Duration.ofMinutes(1);
+		assertThatIllegalArgumentException()
+			.isThrownBy(() -> operations.throttle(sms.withMode(LockMode.SHARED), period));
+		Thread.currentThread().interrupt();
+		assertThatExceptionOfType(LockInterruptedException.class).isThrownBy(() -> operations.throttle(sms, period));
+		assertThat(Thread.interrupted()).isTrue();
+		this.locks.outage();
+		assertThatExceptionOfType(LockStoreUnavailableException.class)
+			.isThrownBy(() -> operations.throttle(sms, period));
+	}
+
+	@Test
+	void throttleIsNoPartOfATransaction() throws Exception {
+		LockSpec sms = LockSpec.of("sms");
+		Duration period = Duration.ofMillis(100);
+		assertThat(inTransaction(() -> {
+			this.locks.operations().throttle(sms, period);
+			await().until(() -> !this.locks.isHeld("sms"));
+			return "committed";
+		})).isEqualTo("committed");
+	}
+
+	private void assertRunsOnce() throws Exception {
+		assertThat(this.orders.pay(ID, PAID)).isEqualTo("paid");
+		assertDuplicate(() -> this.orders.pay(ID, PAID));
+	}
+
+	private static void assertDuplicate(ThrowingCallable call) {
+		assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(call);
+	}
+
+	private static ConditionFactory await() {
+		return Awaitility.await().pollInterval(Duration.ofMillis(5));
+	}
+
+	private String inTransaction(Callable<String> work) throws Exception {
+		return this.orders.transaction(work);
+	}
+
+	private static String failTheCommit() {
+		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+			@Override
+			public void beforeCommit(boolean readOnly) {
+				throw new IllegalStateException("constraint");
+			}
+
+		});
+		return "paid";
+	}
+
+	@SuppressWarnings("unchecked")
+	private static <T> T proxy(T bean, LockOperations operations) {
+		LockAdvisor advisor = new LockAdvisor(() -> operations);
+		advisor.setMaxTtl(Duration.ofMinutes(2));
+		advisor.setBeanFactory(new DefaultListableBeanFactory());
+		ProxyFactory factory = new ProxyFactory(bean);
+		factory.addAdvisor(advisor);
+		return (T) factory.getProxy();
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@EnableTransactionManagement
+	@Import(Orders.class)
+	static class Application {
+
+		@Bean
+		DataSourceTransactionManager blocking() {
+			return new DataSourceTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:once;DB_CLOSE_DELAY=-1"));
+		}
+
+		@Bean
+		Replies reactive() {
+			return new Replies();
+		}
+
+	}
+
+	static class Orders {
+
+		@Transactional("blocking")
+		String transaction(Callable<String> work) throws Exception {
+			return work.call();
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m")
+		@Transactional("blocking")
+		String pay(String id, Callable<String> work) throws Exception {
+			return work.call();
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m")
+		@Transactional(value = "blocking", propagation = Propagation.REQUIRES_NEW)
+		String payAlone(String id, Callable<String> work) throws Exception {
+			return work.call();
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m")
+		@Transactional(value = "blocking", propagation = Propagation.NESTED)
+		String payNested(String id, Callable<String> work) throws Exception {
+			return work.call();
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "30s")
+		CompletableFuture<String> payLater(String id, CompletableFuture<String> work) {
+			return work;
+		}
+
+		@DistributedLock(name = "order", key = "#ids", onceFor = "1m")
+		void payAll(List<String> ids) {
+		}
+
+		@DistributedLock(name = "order", key = "#account")
+		@DistributedLock(name = "order", key = "#request", onceFor = "1m")
+		void transfer(String account, String request) {
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "0s",
+				onContention = OnContention.FALLBACK, fallback = "refused")
+		String confirm(String id) {
+			return "confirmed";
+		}
+
+		String refused(String id, LockNotAcquiredException reason) {
+			return (reason instanceof DuplicateCallException) ? "duplicate" : "busy";
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "0s",
+				onStoreFailure = OnStoreFailure.PROCEED_UNLOCKED)
+		void send(String id, Runnable work) {
+			work.run();
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "30s")
+		Flux<Integer> stream(String id, Flux<Integer> work) {
+			return work;
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "30s")
+		@Transactional("reactive")
+		Mono<String> charge(String id, Mono<String> work) {
+			return work;
+		}
+
+		@DistributedLock(name = "configured")
+		void configured() {
+		}
+
+		@DistributedLock(name = "off", onceFor = "1m")
+		void off() {
+		}
+
+	}
+
+	static class Shared implements Runnable {
+
+		@Override
+		@DistributedLock(name = "a", onceFor = "1s", mode = LockMode.SHARED)
+		public void run() {
+		}
+
+	}
+
+	static class Held implements Runnable {
+
+		@Override
+		@DistributedLock(name = "a", onceFor = "1s")
+		@DistributedLock(name = "b", minHold = "1s")
+		public void run() {
+		}
+
+	}
+
+	static class Job implements Runnable {
+
+		@Override
+		@Scheduled(cron = "-")
+		@ScheduledLock(name = "b")
+		@DistributedLock(name = "a", onceFor = "1s")
+		public void run() {
+		}
+
+	}
+
+	static class Brief implements Runnable {
+
+		@Override
+		@DistributedLock(name = "a", onceFor = "99ms")
+		public void run() {
+		}
+
+	}
+
+	static class Lasting implements Runnable {
+
+		@Override
+		@DistributedLock(name = "a", onceFor = "3m")
+		public void run() {
+		}
+
+	}
+
+	/**
+	 * Reactive transactions without a database. A test can delay the next commit.
+	 */
+	static class Replies extends AbstractReactiveTransactionManager {
+
+		private final transient AtomicReference<Mono<Void>> commit = new AtomicReference<>(Mono.empty());
+
+		@Override
+		protected Object doGetTransaction(
+				org.springframework.transaction.reactive.TransactionSynchronizationManager manager) {
+			return manager.isActualTransactionActive();
+		}
+
+		@Override
+		protected boolean isExistingTransaction(Object transaction) {
+			return (Boolean) transaction;
+		}
+
+		@Override
+		protected Mono<Void> doBegin(org.springframework.transaction.reactive.TransactionSynchronizationManager manager,
+				Object transaction, TransactionDefinition definition) {
+			return Mono.empty();
+		}
+
+		@Override
+		protected Mono<Object> doSuspend(
+				org.springframework.transaction.reactive.TransactionSynchronizationManager manager,
+				Object transaction) {
+			return Mono.just(transaction);
+		}
+
+		@Override
+		protected Mono<Void> doResume(
+				org.springframework.transaction.reactive.TransactionSynchronizationManager manager, Object transaction,
+				Object suspended) {
+			return Mono.empty();
+		}
+
+		@Override
+		protected Mono<Void> doCommit(
+				org.springframework.transaction.reactive.TransactionSynchronizationManager manager,
+				GenericReactiveTransaction status) {
+			return this.commit.getAndSet(Mono.empty());
+		}
+
+		@Override
+		protected Mono<Void> doRollback(
+				org.springframework.transaction.reactive.TransactionSynchronizationManager manager,
+				GenericReactiveTransaction status) {
+			return Mono.empty();
+		}
+
+	}
+
+}
