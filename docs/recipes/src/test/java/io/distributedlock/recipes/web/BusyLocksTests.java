@@ -18,9 +18,11 @@ import org.springframework.http.HttpStatus;
 import org.springframework.http.MediaType;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.client.HttpClientErrorException;
 import org.springframework.web.client.RestClient;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
  * Tests what a web client sees of a busy lock.
@@ -60,7 +62,20 @@ class BusyLocksTests {
 						return null;
 					});
 			}
+			if (status != HttpStatus.CONFLICT) {
+				assertDuplicateIsAConflict(context);
+			}
 		}
+	}
+
+	private static void assertDuplicateIsAConflict(ConfigurableApplicationContext context) {
+		RestClient client = RestClient
+			.create("http://localhost:" + context.getEnvironment().getProperty("local.server.port"));
+		assertThat(client.post().uri("/report").retrieve().body(String.class)).isEqualTo("created");
+		assertThatExceptionOfType(HttpClientErrorException.Conflict.class)
+			.isThrownBy(() -> client.post().uri("/report").retrieve().body(String.class))
+			.withMessageContaining("Duplicate request")
+			.withMessageNotContaining("Reports");
 	}
 
 	@SpringBootConfiguration
@@ -74,7 +89,7 @@ class BusyLocksTests {
 	static class Reports {
 
 		@PostMapping("/report")
-		@DistributedLock(name = "report", waitTime = "0")
+		@DistributedLock(name = "report", waitTime = "0", onceFor = "1m")
 		Mono<String> create() {
 			return Mono.just("created");
 		}

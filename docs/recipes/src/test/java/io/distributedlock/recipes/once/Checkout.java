@@ -1,0 +1,61 @@
+package io.distributedlock.recipes.once;
+
+import java.time.Duration;
+
+import io.distributedlock.DistributedLock;
+import io.distributedlock.DuplicateCallException;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
+import io.distributedlock.OnContention;
+
+import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.stereotype.Service;
+import org.springframework.transaction.annotation.Transactional;
+
+@Service
+class Checkout {
+
+	private final JdbcClient database;
+
+	private final Provider provider;
+
+	private final LockOperations locks;
+
+	Checkout(JdbcClient database, Provider provider, LockOperations locks) {
+		this.database = database;
+		this.provider = provider;
+		this.locks = locks;
+	}
+
+	@DistributedLock(name = "order", key = "#orderId", onceFor = "10s", onContention = OnContention.FALLBACK,
+			fallback = "alreadyPaid")
+	@Transactional
+	String pay(long orderId) {
+		String receipt = this.provider.charge(orderId); // throws if the card is declined
+		this.database.sql("update orders set receipt = ? where id = ?").params(receipt, orderId).update();
+		return receipt;
+	}
+
+	String alreadyPaid(long orderId, LockNotAcquiredException reason) {
+		if (!(reason instanceof DuplicateCallException)) {
+			throw reason;
+		}
+		return this.database.sql("select receipt from orders where id = ?").param(orderId).query(String.class).single();
+	}
+
+	void sendCode(String phone) {
+		if (this.locks.throttle(LockSpec.of("sms", phone), Duration.ofMinutes(1))) {
+			this.provider.sendCode(phone);
+		}
+	}
+
+	interface Provider {
+
+		String charge(long orderId);
+
+		void sendCode(String phone);
+
+	}
+
+}

@@ -1,0 +1,93 @@
+package io.distributedlock.recipes.once;
+
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.recipes.once.Checkout.Provider;
+import io.distributedlock.test.AutoConfigureTestLocks;
+import io.distributedlock.test.TestLocks;
+import org.junit.jupiter.api.Test;
+
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
+import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.jdbc.datasource.embedded.EmbeddedDatabase;
+import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
+import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.test.context.TestPropertySource;
+import org.springframework.test.context.bean.override.mockito.MockitoBean;
+import org.springframework.test.context.junit.jupiter.SpringJUnitConfig;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.BDDMockito.then;
+
+@SpringJUnitConfig
+@AutoConfigureTestLocks
+@TestPropertySource(properties = { "distributed-lock.wait-time=0", "distributed-lock.locks.order.once-for=10m" })
+class CheckoutTests {
+
+	@Autowired
+	private Checkout checkout;
+
+	@Autowired
+	private TestLocks locks;
+
+	@MockitoBean
+	private Provider provider;
+
+	@Test
+	void declinedCardCanBeRetriedAndADoubleClickGetsTheFirstReceipt() {
+		given(this.provider.charge(7)).willThrow(new IllegalStateException("declined")).willReturn("first", "second");
+		assertThatIllegalStateException().isThrownBy(() -> this.checkout.pay(7));
+		assertThat(this.checkout.pay(7)).isEqualTo("first");
+		assertThat(this.checkout.pay(7)).isEqualTo("first");
+	}
+
+	@Test
+	void busyLockIsStillAnException() {
+		this.locks.holdElsewhere("order::7");
+		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> this.checkout.pay(7));
+	}
+
+	@Test
+	void eachPhoneGetsOneCode() {
+		this.checkout.sendCode("1");
+		this.checkout.sendCode("1");
+		this.checkout.sendCode("2");
+		then(this.provider).should().sendCode("1");
+		then(this.provider).should().sendCode("2");
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@EnableTransactionManagement
+	@ImportAutoConfiguration(DistributedLockAutoConfiguration.class)
+	@Import(Checkout.class)
+	static class Shop {
+
+		@Bean
+		EmbeddedDatabase database() {
+			return new EmbeddedDatabaseBuilder().setType(EmbeddedDatabaseType.H2).generateUniqueName(true).build();
+		}
+
+		@Bean
+		JdbcClient client(EmbeddedDatabase database) {
+			JdbcClient client = JdbcClient.create(database);
+			client.sql("create table orders(id bigint, receipt varchar); insert into orders values (7, null)").update();
+			return client;
+		}
+
+		@Bean
+		JdbcTransactionManager transactionManager(EmbeddedDatabase database) {
+			return new JdbcTransactionManager(database);
+		}
+
+	}
+
+}
