@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -49,6 +50,8 @@ final class InnerTransactions implements InnerScopes {
 	 * Weak, as a long subscription may run any number of transactions.
 	 */
 	private final Set<TransactionContext> begun = Collections.newSetFromMap(new WeakHashMap<>(2));
+
+	private final NestedCommit nestedCommit = new NestedCommit();
 
 	private final boolean guarded;
 
@@ -106,7 +109,7 @@ final class InnerTransactions implements InnerScopes {
 	}
 
 	private synchronized boolean areOpen() {
-		return (this.around != null && this.around.isSuspended())
+		return this.nestedCommit.underWay || (this.around != null && this.around.isSuspended())
 				|| this.begun.stream().anyMatch(TransactionContext::isActualTransactionActive);
 	}
 
@@ -127,6 +130,7 @@ final class InnerTransactions implements InnerScopes {
 				if (this.observer != null) {
 					synchronizations.add(this.observer);
 				}
+				synchronizations.add(this.nestedCommit);
 			}
 		}
 	}
@@ -143,6 +147,41 @@ final class InnerTransactions implements InnerScopes {
 		@Override
 		public Mono<Void> beforeCommit(boolean readOnly) {
 			return ReactiveTransactionLocks.refuseCommit(this.lost);
+		}
+
+	}
+
+	/**
+	 * Notices the commit of a transaction that has suspended another one. Both have one
+	 * context, and a cancellation rolls the outer one back at once. The context then
+	 * looks idle although the commit goes on, and Spring may never report its end.
+	 */
+	private static final class NestedCommit implements TransactionSynchronization {
+
+		private final AtomicInteger suspended = new AtomicInteger();
+
+		private volatile boolean underWay;
+
+		@Override
+		public Mono<Void> suspend() {
+			return Mono.fromRunnable(this.suspended::incrementAndGet);
+		}
+
+		@Override
+		public Mono<Void> beforeCommit(boolean readOnly) {
+			return Mono.fromRunnable(() -> {
+				if (!readOnly && this.suspended.get() > 0) {
+					this.underWay = true;
+				}
+			});
+		}
+
+		@Override
+		public Mono<Void> resume() {
+			return Mono.fromRunnable(() -> {
+				this.suspended.decrementAndGet();
+				this.underWay = false;
+			});
 		}
 
 	}

@@ -27,6 +27,7 @@ import reactor.util.context.Context;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
@@ -35,6 +36,7 @@ import org.springframework.transaction.reactive.TransactionContextManager;
 import org.springframework.transaction.reactive.TransactionSynchronization;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
 import org.springframework.transaction.reactive.TransactionalOperator;
+import org.springframework.transaction.support.DefaultTransactionDefinition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -109,6 +111,31 @@ class ReactiveTransactionEndTests {
 			.subscribe();
 		assertHeldUntilTheReply(() -> timeout.tryEmitValue("now"));
 		outer.dispose();
+	}
+
+	@Test
+	void lockOutlastsANestedCommitIfTheRollbackOfACancelledCallEndsFirst() {
+		Disposable call = this.stock.sell(nested()).subscribe();
+		this.manager.reply = Sinks.empty();
+		this.manager.reply.tryEmitEmpty();
+		call.dispose();
+		LockSpec briefly = LockSpec.of("stock").withWaitTime(Duration.ofMillis(50));
+		assertThat(this.context.getBean(LockOperations.class).tryAcquire(briefly).map(LockLease::release)).isEmpty();
+		this.context.getBean(LockTemplate.class).forceRelease("stock");
+		awaitHeld(false);
+	}
+
+	@Test
+	void nestedCommitThatHasEndedDoesNotDelayTheRelease() {
+		this.manager.reply.tryEmitEmpty();
+		this.stock.sell(nested().then(nested())).block(Duration.ofSeconds(20));
+		assertThat(isHeld()).isFalse();
+	}
+
+	private Mono<Void> nested() {
+		return TransactionalOperator
+			.create(this.manager, new DefaultTransactionDefinition(TransactionDefinition.PROPAGATION_REQUIRES_NEW))
+			.transactional(Mono.empty());
 	}
 
 	@Test
