@@ -14,9 +14,23 @@ import org.jspecify.annotations.Nullable;
  * @param pid the id of its process on that host
  * @param since when that instance acquired the lock, by the clock of the reader, or null
  * if it is unknown
+ * @param label the label of the {@link LockToken} that holds the lock, or null. It may
+ * come from a user. The instance is then the one that has made the token
  * @since 0.1.0
  */
-public record LockHolder(String application, String host, long pid, @Nullable Instant since) implements Serializable {
+public record LockHolder(String application, String host, long pid, @Nullable Instant since,
+		@Nullable String label) implements Serializable {
+
+	/**
+	 * Describe a holder without a label.
+	 * @param application the name of the application
+	 * @param host the name of its host
+	 * @param pid the id of its process on that host
+	 * @param since when it acquired the lock, or null
+	 */
+	public LockHolder(String application, String host, long pid, @Nullable Instant since) {
+		this(application, host, pid, since, null);
+	}
 
 	/**
 	 * Describe a holder by the time for which it has had the lock.
@@ -40,7 +54,8 @@ public record LockHolder(String application, String host, long pid, @Nullable In
 
 	@Override
 	public String toString() {
-		return instance() + ((this.since != null) ? " since " + this.since : "");
+		return instance() + ((this.since != null) ? " since " + this.since : "")
+				+ ((this.label != null) ? " with the label '" + LockException.printable(this.label) + "'" : "");
 	}
 
 }

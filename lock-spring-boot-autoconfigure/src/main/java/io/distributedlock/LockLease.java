@@ -5,6 +5,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * One grant of a lock. The lock is held until it is released, or lost when its time runs
  * out.
@@ -106,6 +108,47 @@ public interface LockLease extends AutoCloseable {
 	 * this entry. Does nothing if this entry belongs to no thread.
 	 */
 	void detach();
+
+	/**
+	 * Turn this lease into a token without a label.
+	 * @param ttl how long the token holds the lock
+	 * @return the token
+	 * @since 0.1.0
+	 * @see #toLockToken(Duration, String)
+	 */
+	default LockToken toLockToken(Duration ttl) {
+		return toLockToken(ttl, null);
+	}
+
+	/**
+	 * Turn this lease into a token, which holds the lock across requests and instances.
+	 * The lock is never free in between. This lease ends, so closing it has no effect,
+	 * and nothing renews the token.
+	 * <p>
+	 * Inside a transaction, others can use the token after the commit. A rollback
+	 * releases it.
+	 * @param ttl how long the token holds the lock unless it is
+	 * {@link LockOperations#extend extended}, from 100 ms to
+	 * {@link LockSpec#MAX_DURATION}
+	 * @param label what refused callers get as {@link LockHolder#label()}, or null. It
+	 * has up to {@link LockToken#MAX_LABEL_LENGTH} characters
+	 * @return the token
+	 * @throws IllegalStateException if the lock is shared, has permits, was entered
+	 * again, has a shortest hold that is not over or a longest hold that ends earlier, or
+	 * is held by a token. The lease is unchanged
+	 * @throws LockLostException if the lease is lost or released
+	 * @throws LockStoreException if the store has refused or failed. The lease is lost,
+	 * unless nothing was sent
+	 * @throws UnsupportedOperationException if this kind of lease or the store has no
+	 * tokens
+	 * @since 0.1.0
+	 */
+	default LockToken toLockToken(Duration ttl, @Nullable String label) {
+		throw new UnsupportedOperationException(LockException.printable(("Lock '%s' cannot become a lock token: "
+				+ "its lease belongs to a subscription, or holds the spellings of its key separately. "
+				+ "Acquire this lock alone, with LockOperations.")
+			.formatted(key())));
+	}
 
 	/**
 	 * Release this entry. Does not throw an exception if the store fails: the release is

@@ -286,6 +286,68 @@ public interface LockOperations {
 	}
 
 	/**
+	 * Run an action under the lock that a token holds, on any instance. The action has an
+	 * ordinary lease, with the fencing token of the lease from which the token was made.
+	 * The token stays valid, and does not expire before the action and its transaction
+	 * have ended.
+	 * @param <T> the type of the result
+	 * @param <E> the type of exception the action may throw
+	 * @param spec the lock that the token must hold, and the settings of the lease. Its
+	 * wait time and shortest hold have no effect
+	 * @param token the token
+	 * @param action the work under the lock
+	 * @return the result of the action
+	 * @throws E if the action throws it
+	 * @throws InvalidLockTokenException if the token does not hold this lock
+	 * @throws LockNotAcquiredException if another call uses the token
+	 * @throws LockStoreException if the store refused a command or did not reply in time
+	 * @throws UnsupportedOperationException by default
+	 * @since 0.1.0
+	 * @see LockLease#toLockToken(Duration, String)
+	 */
+	default <T extends @Nullable Object, E extends Throwable> T execute(LockSpec spec, LockToken token,
+			LockedAction<T, E> action) throws E {
+		throw withoutTokens();
+	}
+
+	/**
+	 * Let a token hold its lock for at least the given time from now. Never shortens its
+	 * time, and never takes the lock again.
+	 * @param spec the lock that the token must hold
+	 * @param token the token, which stays the same
+	 * @param ttl the time, from 100 ms to the longest hold of the lock
+	 * @throws InvalidLockTokenException if the token does not hold this lock
+	 * @throws LockNotAcquiredException if another call uses the token
+	 * @throws LockStoreException if the store refused a command or did not reply in time
+	 * @throws UnsupportedOperationException by default
+	 * @since 0.1.0
+	 */
+	default void extend(LockSpec spec, LockToken token, Duration ttl) {
+		throw withoutTokens();
+	}
+
+	/**
+	 * Release the lock that a token holds. If this thread runs code under the token, or
+	 * has a transaction, the lock is free when these have ended, whatever their outcome.
+	 * @param spec the lock that the token must hold
+	 * @param token the token
+	 * @return the outcome
+	 * @throws InvalidLockTokenException if the token does not hold this lock
+	 * @throws LockNotAcquiredException if another call uses the token
+	 * @throws LockStoreException if the store could not check the token
+	 * @throws UnsupportedOperationException by default
+	 * @since 0.1.0
+	 */
+	default ReleaseOutcome release(LockSpec spec, LockToken token) {
+		throw withoutTokens();
+	}
+
+	private UnsupportedOperationException withoutTokens() {
+		return new UnsupportedOperationException(
+				getClass().getName() + " has no lock tokens. Override the methods that take a LockToken.");
+	}
+
+	/**
 	 * Run an asynchronous action under a lock without blocking, and release the lock when
 	 * the stage that the action returns has completed. A failed release never hides the
 	 * result or the exception of the action.

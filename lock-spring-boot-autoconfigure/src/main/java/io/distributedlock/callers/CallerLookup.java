@@ -182,7 +182,8 @@ public final class CallerLookup {
 
 	private Stream<LockCaller> withoutNote(String owner, @Nullable Duration heldFor) {
 		LockHolder known = this.view.describe(owner, heldFor);
-		return (known != null) ? Stream.of(new LockCaller(known.instance(), null, null, known.since(), null, null))
+		return (known != null)
+				? Stream.of(new LockCaller(known.instance(), null, null, known.since(), null, null, known.label()))
 				: Stream.empty();
 	}
 

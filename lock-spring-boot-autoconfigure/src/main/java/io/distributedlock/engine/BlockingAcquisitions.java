@@ -11,6 +11,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockThreads;
+import io.distributedlock.LockToken;
 import io.distributedlock.LockedSection;
 import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.ThreadBoundLease;
@@ -89,6 +90,20 @@ final class BlockingAcquisitions {
 		LockLeases leases = section.withSeveralLocks().acquire(inOrder);
 		beginLockedCode(specs, leases.asList(), anyNew);
 		return leases;
+	}
+
+	/**
+	 * Enter the lock that a token holds.
+	 */
+	LockLease acquire(LockSpec spec, LockToken token) {
+		LockTokens tokens = this.lifecycle.engine(spec).tokens();
+		if (tokens.isUsedHere(spec, token)) {
+			return Objects.requireNonNull(acquire(spec.withMinHold(null), true));
+		}
+		this.lifecycle.transactionHooks().beforeAcquire(spec);
+		LeaseHandle lease = tokens.begin(spec, token);
+		beginLockedCode(List.of(spec), List.of(lease), true);
+		return lease;
 	}
 
 	List<LockLease> acquireFree(List<LockSpec> specs) {

@@ -160,6 +160,12 @@ final class HeldLease implements LockHold, Holding {
 
 	private volatile boolean passingForbidden;
 
+	/**
+	 * Whether the store was asked to give the lock to a lock token. It is then no loss
+	 * that the owner does not hold the lock.
+	 */
+	private volatile boolean transferred;
+
 	private boolean auxiliary;
 
 	/**
@@ -182,11 +188,16 @@ final class HeldLease implements LockHold, Holding {
 	 * @param sentAt when the request that began the lease was sent
 	 */
 	HeldLease(Contender winner, long fencingToken, long sentAt, long now) {
-		this.queueKey = winner.queueKey();
-		this.request = winner.request();
+		this(winner.queueKey(), winner.request(), winner.isQueued() ? HandOver.REMOTE : HandOver.NONE, fencingToken,
+				sentAt, now);
+	}
+
+	HeldLease(QueueKey queueKey, LeaseRequest request, HandOver handOver, long fencingToken, long sentAt, long now) {
+		this.queueKey = queueKey;
+		this.request = request;
 		this.fencingToken = fencingToken;
 		this.timesPassed = 0;
-		this.handOver = winner.isQueued() ? HandOver.REMOTE : HandOver.NONE;
+		this.handOver = handOver;
 		this.acquiredAt = now;
 		this.renewing = isToBeRenewed();
 		this.validUntil = endOfValidity(sentAt, ttl());
@@ -483,6 +494,18 @@ final class HeldLease implements LockHold, Holding {
 		return this.entries > 0;
 	}
 
+	boolean hasOtherEntries() {
+		return this.entries > 1;
+	}
+
+	boolean isTransferred() {
+		return this.transferred;
+	}
+
+	void setTransferred(boolean transferred) {
+		this.transferred = transferred;
+	}
+
 	/**
 	 * Remove one entry.
 	 * @return whether it was the last
@@ -524,6 +547,9 @@ final class HeldLease implements LockHold, Holding {
 	 * @return whether it was held until now
 	 */
 	boolean markLost(Loss cause) {
+		if (this.transferred) {
+			return false;
+		}
 		if (this.state == HELD) {
 			this.loss = cause;
 		}

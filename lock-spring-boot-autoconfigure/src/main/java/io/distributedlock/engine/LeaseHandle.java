@@ -9,6 +9,7 @@ import java.util.function.Consumer;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
+import io.distributedlock.LockToken;
 import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.OnLost;
 import io.distributedlock.ReleaseOutcome;
@@ -251,6 +252,11 @@ final class LeaseHandle extends ThreadBoundLease {
 	@Override
 	public void keepFor(Duration time) {
 		this.leases.keepFor(this.lease, time);
+	}
+
+	@Override
+	public LockToken toLockToken(Duration ttl, @Nullable String label) {
+		return this.leases.toLockToken(this, ttl, label);
 	}
 
 	@Override

@@ -355,6 +355,15 @@ final class LeaseWatch {
 	}
 
 	/**
+	 * Make up for a loss that was ignored while the lease counted as transferred.
+	 */
+	void loseIfForgotten(HeldLease lease) {
+		if (this.queues.requestOf(lease.queueKey(), lease.owner()) == null) {
+			lose(lease, NOT_THE_HOLDER);
+		}
+	}
+
+	/**
 	 * Declare a lease lost, if it is still held: tell its holder and the listeners.
 	 */
 	void lose(HeldLease lease, String reason) {

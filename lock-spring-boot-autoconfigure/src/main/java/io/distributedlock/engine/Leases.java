@@ -18,6 +18,7 @@ import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.LockThreads;
+import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.internal.Futures;
@@ -25,6 +26,7 @@ import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
+import io.distributedlock.store.TokenUse;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -83,6 +85,8 @@ final class Leases {
 	 */
 	private final Backlog<LongConsumer> backlog;
 
+	private final TokenMaker tokenMaker;
+
 	/**
 	 * Create leases.
 	 * @param threadLeases the leases of each thread
@@ -92,7 +96,9 @@ final class Leases {
 	Leases(LockStore store, LockSettings settings, LockTimer timer, LockClock clock, LocalQueues queues,
 			LeaseWatch watch, BackgroundReleases backgroundReleases, ThreadLeases threadLeases,
 			TransactionHooks transactionHooks, PendingWrites pendingWrites, AsyncDeadlines deadlines,
-			Executor completions, LockListeners listeners, StoreHealth health, Warnings warnings) {
+			Executor completions, LockListeners listeners, StoreHealth health, Warnings warnings,
+			TokenMaker tokenMaker) {
+		this.tokenMaker = tokenMaker;
 		this.store = store;
 		this.settings = settings;
 		this.clock = clock;
@@ -229,6 +235,10 @@ final class Leases {
 		lease.keepUntil(this.clock.nanoTime() + time.toNanos());
 	}
 
+	LockToken toLockToken(LeaseHandle entry, Duration ttl, @Nullable String label) {
+		return this.tokenMaker.create(entry, ttl, label);
+	}
+
 	private RenewReply askForExtension(HeldLease lease, Duration ttl) {
 		CompletableFuture<List<RenewReply>> answer = this.watch
 			.renewOrLose(List.of(lease), List.of(lease.request().withTtl(ttl)))
@@ -302,7 +312,7 @@ final class Leases {
 		}
 		Ending ending = endLease(lease, true);
 		CompletableFuture<Boolean> answer = tellStore(lease, ending).toCompletableFuture();
-		if (isToBeAwaited(ending) && !LockThreads.mustNotBlock()) {
+		if (isToBeAwaited(lease, ending) && !LockThreads.mustNotBlock()) {
 			await(answer);
 			return report(lease, ending, answer);
 		}
@@ -339,11 +349,11 @@ final class Leases {
 	private CompletionStage<ReleaseOutcome> endAsync(HeldLease lease, boolean used) {
 		Ending ending = endLease(lease, used);
 		// Other releases are not awaited, so the next request could overtake them
-		if (used && ending == Ending.RELEASED && isToBeAwaited(ending)) {
+		if (used && ending == Ending.RELEASED && isToBeAwaited(lease, ending)) {
 			return releaseInTurn(lease);
 		}
 		CompletableFuture<Boolean> answer = tellStore(lease, ending).toCompletableFuture();
-		return isToBeAwaited(ending) ? whenAnswered(lease, ending, answer)
+		return isToBeAwaited(lease, ending) ? whenAnswered(lease, ending, answer)
 				: CompletableFuture.completedStage(reportUnanswered(lease, ending));
 	}
 
@@ -459,6 +469,9 @@ final class Leases {
 		if (!lease.markReleased()) {
 			return lease.isReleased() ? Ending.RELEASED_BEFORE : Ending.LOST;
 		}
+		if (lease.isTransferred()) {
+			return Ending.TRANSFERRED;
+		}
 		if (used && lease.restOfMinHold(now) > 0) {
 			lease.keepInStore();
 			return Ending.KEPT;
@@ -509,7 +522,7 @@ final class Leases {
 	}
 
 	private void warnIfEndedEarly(HeldLease lease, Ending ending, boolean held) {
-		if (!held && ending != Ending.LOST) {
+		if (!held && ending != Ending.LOST && ending != Ending.TRANSFERRED) {
 			this.warnings.warn(logger,
 					"Lock %s had ended in the store before it was released. Others may have held it while its body still ran."
 						.formatted(lease),
@@ -532,8 +545,10 @@ final class Leases {
 		}
 	}
 
-	private boolean isToBeAwaited(Ending ending) {
-		return this.settings.releaseMode() == ReleaseMode.SYNC && (ending == Ending.RELEASED || ending == Ending.KEPT);
+	private boolean isToBeAwaited(HeldLease lease, Ending ending) {
+		// The next use of a lock token does not wait for this one, but is refused
+		return (this.settings.releaseMode() == ReleaseMode.SYNC || TokenUse.of(lease.request()) != null)
+				&& (ending == Ending.RELEASED || ending == Ending.KEPT);
 	}
 
 	/**
@@ -611,6 +626,15 @@ final class Leases {
 	}
 
 	/**
+	 * Turns a lease into a lock token.
+	 */
+	interface TokenMaker {
+
+		LockToken create(LeaseHandle entry, Duration ttl, @Nullable String label);
+
+	}
+
+	/**
 	 * How a lease ends.
 	 */
 	private enum Ending {
@@ -636,6 +660,12 @@ final class Leases {
 		 * The store keeps the lock for the rest of its shortest hold.
 		 */
 		KEPT(ReleaseOutcome.KEPT),
+
+		/**
+		 * A lock token holds the lock. The release only removes what is left of the
+		 * former owner.
+		 */
+		TRANSFERRED(ReleaseOutcome.KEPT),
 
 		/**
 		 * The store frees the lock, or hands it over.

@@ -306,7 +306,7 @@ final class LocalQueue {
 		return (next != null) ? give(next, from.passOn(now)) : null;
 	}
 
-	private Waiter give(Waiter waiter, HeldLease given) {
+	Waiter give(Waiter waiter, HeldLease given) {
 		if (given.queueKey().permits() == 1) {
 			this.lease = given;
 		}

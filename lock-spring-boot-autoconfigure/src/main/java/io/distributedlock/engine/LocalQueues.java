@@ -104,6 +104,13 @@ final class LocalQueues {
 	}
 
 	/**
+	 * Give a waiter with a queue of its own a lease that no contender has won.
+	 */
+	void adopt(Waiter waiter, HeldLease lease) {
+		change(waiter.queueKey(), lease, (queue, given) -> queue.give(waiter, given));
+	}
+
+	/**
 	 * Pass a lease on to the next thread of this JVM without telling the store, if that
 	 * is allowed.
 	 * @return the waiter, to be woken, or null if the lease was not passed on

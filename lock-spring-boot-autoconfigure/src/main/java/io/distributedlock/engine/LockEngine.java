@@ -80,6 +80,8 @@ final class LockEngine implements StoreListener {
 
 	private final FreeLocks freeLocks;
 
+	private final LockTokens tokens;
+
 	/**
 	 * Create an engine.
 	 * @param threadLeases the leases of each thread
@@ -106,7 +108,7 @@ final class LockEngine implements StoreListener {
 				all, this.health, this.warnings, settings.warnHeldLongerThan());
 		this.leases = new Leases(store, settings, this.timer, clock, this.queues, this.watch, this.backgroundReleases,
 				threadLeases, transactionHooks, pendingWrites, this.deadlines, completions, all, this.health,
-				this.warnings);
+				this.warnings, (entry, ttl, label) -> tokens().create(entry, ttl, label));
 		LockView view = new EngineView(this.ownerTokens.instance(), store, clock, this.queues, this.watch, threadLeases,
 				new Refusals(settings, clock, this.queues, this.health));
 		this.view = view;
@@ -123,6 +125,8 @@ final class LockEngine implements StoreListener {
 		}
 		this.waits = new Waits(settings, clock, this.queues, this.contenders, this.leases, this.watch, this.watchers,
 				this.timer, this.deadlines, all, this.health, this.warnings, completions);
+		this.tokens = new LockTokens(store, settings, clock, this.ownerTokens, threadLeases, transactionHooks,
+				this.backgroundReleases, this.watch, this.waits);
 		this.reentrancy = new Reentrancy(threadLeases, this.leases, clock);
 		this.lastHolders = new LastHolders(this.queues, this.watch, this.waits);
 		this.freeLocks = new FreeLocks(this.waits, this.deadlines, clock, completions, settings.responseTimeout());
@@ -239,6 +243,10 @@ final class LockEngine implements StoreListener {
 
 	FreeLocks freeLocks() {
 		return this.freeLocks;
+	}
+
+	LockTokens tokens() {
+		return this.tokens;
 	}
 
 	Reentrancy reentrancy() {

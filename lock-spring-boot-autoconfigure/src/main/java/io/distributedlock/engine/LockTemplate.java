@@ -21,6 +21,10 @@ import io.distributedlock.LockLeases;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockThreads;
+import io.distributedlock.LockToken;
+import io.distributedlock.LockedAction;
+import io.distributedlock.LockedSection;
+import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.store.FormerKeysStore;
 import io.distributedlock.store.LockState;
@@ -264,6 +268,27 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		HeapLimits.OF_JVM.checkKeys(specs, async, this.listeners);
 		Duration waitTime = this.settings.waitTime();
 		return specs.stream().map((spec) -> (spec.waitTime() != null) ? spec : spec.withWaitTime(waitTime)).toList();
+	}
+
+	@Override
+	public <T extends @Nullable Object, E extends Throwable> T execute(LockSpec spec, LockToken token,
+			LockedAction<T, E> action) throws E {
+		LockedSection section = LockedSection.of(LockedSection.Origin.SCOPED);
+		try (LockLease lease = section.acquire(() -> this.blocking.acquire(spec, token))) {
+			T result = action.run(lease);
+			section.setResult(result);
+			return result;
+		}
+	}
+
+	@Override
+	public void extend(LockSpec spec, LockToken token, Duration ttl) {
+		this.lifecycle.engine(spec).tokens().extend(spec, token, ttl);
+	}
+
+	@Override
+	public ReleaseOutcome release(LockSpec spec, LockToken token) {
+		return this.lifecycle.engine(spec).tokens().release(spec, token);
 	}
 
 	@Override

@@ -10,6 +10,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 import io.distributedlock.LockHolder;
+import io.distributedlock.store.TokenOwner;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,8 +52,15 @@ final class OwnerTokens {
 	 */
 	static @Nullable LockHolder describe(String token, @Nullable Duration heldFor) {
 		Matcher matcher = TOKEN.matcher(token);
-		return matcher.matches()
-				? LockHolder.of(matcher.group(1), matcher.group(2), Long.parseLong(matcher.group(3)), heldFor) : null;
+		if (!matcher.matches()) {
+			return null;
+		}
+		LockHolder holder = LockHolder.of(matcher.group(1), matcher.group(2), Long.parseLong(matcher.group(3)),
+				heldFor);
+		TokenOwner ofToken = token.contains(":token#") ? TokenOwner.parse(token) : null;
+		return (ofToken != null)
+				? new LockHolder(holder.application(), holder.host(), holder.pid(), holder.since(), ofToken.label())
+				: holder;
 	}
 
 	/**

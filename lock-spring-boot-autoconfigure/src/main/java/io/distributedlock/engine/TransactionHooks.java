@@ -72,4 +72,14 @@ public interface TransactionHooks {
 	 */
 	boolean postponeRelease(Runnable release);
 
+	/**
+	 * Run an action if the open transaction of the current thread is rolled back, before
+	 * the releases that it has postponed.
+	 * @param action the action
+	 * @hidden
+	 */
+	@InternalApi
+	default void onRollback(Runnable action) {
+	}
+
 }

@@ -2,6 +2,7 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -277,6 +278,23 @@ final class Waits implements Contenders.Listener {
 		}
 		this.leases.attach(lease);
 		return LeaseHandle.attached(lease, this.leases, waiter.spec().onLost());
+	}
+
+	/**
+	 * Give the current thread a lease for a lock that the store has confirmed without a
+	 * wait.
+	 * @param startedAt when the caller began to ask
+	 * @param sentAt when the request that began the lease was sent
+	 */
+	LeaseHandle adopt(LockSpec spec, LeaseRequest request, long fencingToken, long startedAt, long sentAt) {
+		QueueKey queueKey = QueueKey.of(spec, this.settings).alone(this.ownQueues.incrementAndGet());
+		Waiter waiter = new Waiter(queueKey, spec, Thread.currentThread(), startedAt, 0);
+		waiter.claim();
+		this.listeners.acquiring(waiter);
+		this.queues.adopt(waiter,
+				new HeldLease(queueKey, request, HandOver.NONE, fencingToken, sentAt, this.clock.nanoTime()));
+		this.leases.begin(waiter);
+		return LeaseHandle.attached(Objects.requireNonNull(outcome(waiter)), this.leases, spec.onLost());
 	}
 
 	/**

@@ -31,6 +31,8 @@
  * <li>{@code OverdueWaits} ends a wait whose time is over. {@code Refusals} and
  * {@code HeapLimits} turn callers away when too many wait.
  * <li>{@code FreeLocks} requests many locks in one round trip.
+ * <li>{@code LockTokens} turns a lease into a lock token, and each use of it into a
+ * lease.
  * <li>When the store is slow or down, a {@code Backlog} holds requests back,
  * {@code BackgroundReleases} repeats releases, and {@code StoreHealth} tells an outage
  * from a short failure.

@@ -215,6 +215,20 @@ public final class MemoryLockStore implements LockStore {
 	}
 
 	@Override
+	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
+		return completed(
+				change(request.key(), new LeaseRequest(request.key(), successor, request.ttl()), (lock, next, now) -> {
+					Lease lease = lock.leaseOf(request.owner());
+					if (lease != null) {
+						long fencingToken = lease.fencingToken();
+						lock.release(lease);
+						lock.grant(next, next.ttl(), fencingToken, now);
+					}
+					return lock.leaseOf(successor) != null;
+				}));
+	}
+
+	@Override
 	public CompletionStage<LockState> inspect(String key) {
 		return completed(change(key, key, MemoryLockStore::state));
 	}

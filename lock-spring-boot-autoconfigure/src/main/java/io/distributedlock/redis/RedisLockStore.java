@@ -57,6 +57,8 @@ public final class RedisLockStore implements LockStore {
 
 	private static final LuaScript INSPECT = LuaScript.load("inspect.lua");
 
+	private static final LuaScript TRANSFER = LuaScript.load("transfer.lua");
+
 	private final RedisConnectionSettings connection;
 
 	private final RedisKeys keys;
@@ -250,6 +252,19 @@ public final class RedisLockStore implements LockStore {
 				session().run(this.scripts.keep(), ScriptOutputType.INTEGER, (Long reply) -> reply == 1,
 						this.keys.all(request.key()), owner, ttl),
 				(commands) -> this.movingSlot.keep(commands, this.keys.lock(request.key()), owner, ttl));
+	}
+
+	@Override
+	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
+		RedisSession current = session();
+		// With only one key, the script also runs while its slot moves
+		CompletionStage<Boolean> transferred = current.run(TRANSFER, ScriptOutputType.INTEGER,
+				(Long reply) -> reply == 1, new byte[][] { this.keys.lock(request.key()) },
+				LockCommand.bytes(request.owner()), LockCommand.millis(request.ttl()), LockCommand.bytes(successor));
+		ReplicationGuard guard = current.guard();
+		return transferred.thenCompose((held) -> (held && guard != null) ? guard
+			.confirm(new LockCommand(Action.TRY, this.keys, new LeaseRequest(request.key(), successor, request.ttl())))
+			.thenApply((confirmed) -> true) : transferred);
 	}
 
 	@Override

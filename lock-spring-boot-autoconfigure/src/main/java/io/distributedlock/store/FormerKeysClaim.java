@@ -23,6 +23,11 @@ public final class FormerKeysClaim {
 	private final List<String> keys;
 
 	/**
+	 * A use of a lock token has several keys, too, but holds them from the start.
+	 */
+	private final @Nullable TokenUse tokenUse;
+
+	/**
 	 * The rounds that are over, until the store confirms their release.
 	 */
 	private final List<Round> unreleased = new ArrayList<>(0);
@@ -35,6 +40,12 @@ public final class FormerKeysClaim {
 
 	private FormerKeysClaim(List<String> keys) {
 		this.keys = keys;
+		this.tokenUse = null;
+	}
+
+	FormerKeysClaim(TokenUse tokenUse) {
+		this.keys = tokenUse.owner().formerKeys();
+		this.tokenUse = tokenUse;
 	}
 
 	/**
@@ -51,6 +62,17 @@ public final class FormerKeysClaim {
 
 	List<String> keys() {
 		return this.keys;
+	}
+
+	@Nullable TokenUse tokenUse() {
+		return this.tokenUse;
+	}
+
+	/**
+	 * Return the number of all keys of the lease in the store.
+	 */
+	int size() {
+		return (this.tokenUse != null) ? this.tokenUse.size() : 1 + this.keys.size();
 	}
 
 	synchronized Round round() {

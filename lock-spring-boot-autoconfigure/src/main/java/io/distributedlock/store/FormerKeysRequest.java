@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * granted last, and tokens follow the clock of the store, so they also rise for callers
  * that hold only the current key.
  */
-final class FormerKeysRequest {
+final class FormerKeysRequest implements KeyGroup {
 
 	private final LockStore store;
 
@@ -133,7 +133,8 @@ final class FormerKeysRequest {
 	/**
 	 * Return the requests that renew the lock, that for the current key first.
 	 */
-	List<LeaseRequest> renewals() {
+	@Override
+	public List<LeaseRequest> renewals() {
 		List<LeaseRequest> all = new ArrayList<>(List.of(this.current));
 		all.addAll(this.claim.requests(this.request, this.claim.round()));
 		return all;
@@ -143,9 +144,10 @@ final class FormerKeysRequest {
 	 * Combine the replies to the {@link #renewals()}. If one key is lost, the others are
 	 * released, as they would keep callers out of a lock that has no holder.
 	 */
-	RenewReply renewed(List<RenewReply> replies) {
+	@Override
+	public RenewReply renewed(List<RenewReply> replies) {
 		if (!replies.contains(RenewReply.LOST)) {
-			return replies.contains(RenewReply.UNKNOWN) ? RenewReply.UNKNOWN : RenewReply.RENEWED;
+			return RenewReply.ofAll(replies);
 		}
 		if (!this.claim.hasEnded() && !replies.stream().allMatch(RenewReply.LOST::equals)) {
 			// If this fails, the holder's release follows, or the keys expire
@@ -154,12 +156,26 @@ final class FormerKeysRequest {
 		return RenewReply.LOST;
 	}
 
-	CompletionStage<Boolean> release() {
+	@Override
+	public CompletionStage<Boolean> release() {
 		return end(false);
 	}
 
-	CompletionStage<Boolean> keep() {
+	@Override
+	public CompletionStage<Boolean> keep() {
 		return end(true);
+	}
+
+	CompletionStage<Boolean> transfer(String successor) {
+		// A renewal that overlaps must not release the keys that are still to come
+		this.claim.markEnded();
+		List<CompletionStage<Boolean>> replies = new ArrayList<>(List.of(this.store.transfer(this.current, successor)));
+		for (LeaseRequest former : this.claim.requests(this.request, this.claim.round())) {
+			// Only a refusal of the first key may be thrown: it leaves the lock unchanged
+			replies.add(CompletableFuture.completedFuture(former)
+				.thenCompose((one) -> this.store.transfer(one, successor)));
+		}
+		return all(replies);
 	}
 
 	/**
@@ -201,7 +217,7 @@ final class FormerKeysRequest {
 		}
 	}
 
-	private static CompletionStage<Boolean> all(List<CompletionStage<Boolean>> replies) {
+	static CompletionStage<Boolean> all(List<CompletionStage<Boolean>> replies) {
 		CompletionStage<Boolean> all = replies.get(0);
 		for (CompletionStage<Boolean> next : replies.subList(1, replies.size())) {
 			all = all.thenCombine(next, Boolean::logicalAnd);

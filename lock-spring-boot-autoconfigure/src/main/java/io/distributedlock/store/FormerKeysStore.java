@@ -113,18 +113,16 @@ public final class FormerKeysStore implements LockStore {
 		List<LeaseRequest> all = new ArrayList<>();
 		for (LeaseRequest request : requests) {
 			FormerKeysClaim claim = request.formerKeys();
-			all.addAll(
-					(claim != null) ? new FormerKeysRequest(this.store, request, claim).renewals() : List.of(request));
+			all.addAll((claim != null) ? keys(request, claim).renewals() : List.of(request));
 		}
 		return this.store.renew(all).thenApply((replies) -> {
 			List<RenewReply> combined = new ArrayList<>(requests.size());
 			int from = 0;
 			for (LeaseRequest request : requests) {
 				FormerKeysClaim claim = request.formerKeys();
-				int to = from + 1 + ((claim != null) ? claim.keys().size() : 0);
-				combined.add((claim != null)
-						? new FormerKeysRequest(this.store, request, claim).renewed(replies.subList(from, to))
-						: replies.get(from));
+				int to = from + ((claim != null) ? claim.size() : 1);
+				combined
+					.add((claim != null) ? keys(request, claim).renewed(replies.subList(from, to)) : replies.get(from));
 				from = to;
 			}
 			return combined;
@@ -135,8 +133,7 @@ public final class FormerKeysStore implements LockStore {
 	public CompletionStage<Boolean> release(LeaseRequest request) {
 		try {
 			FormerKeysClaim claim = request.formerKeys();
-			return (claim != null) ? new FormerKeysRequest(this.store, request, claim).release()
-					: this.store.release(request);
+			return (claim != null) ? keys(request, claim).release() : this.store.release(request);
 		}
 		catch (RuntimeException ex) {
 			return CompletableFuture.failedStage(ex);
@@ -147,12 +144,27 @@ public final class FormerKeysStore implements LockStore {
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
 		try {
 			FormerKeysClaim claim = request.formerKeys();
-			return (claim != null) ? new FormerKeysRequest(this.store, request, claim).keep()
-					: this.store.keep(request);
+			return (claim != null) ? keys(request, claim).keep() : this.store.keep(request);
 		}
 		catch (RuntimeException ex) {
 			return CompletableFuture.failedStage(ex);
 		}
+	}
+
+	private KeyGroup keys(LeaseRequest request, FormerKeysClaim claim) {
+		TokenUse use = claim.tokenUse();
+		return (use != null) ? use.keys(this.store, request) : new FormerKeysRequest(this.store, request, claim);
+	}
+
+	/**
+	 * Unlike the other operations, this lets an exception through, as it means that the
+	 * lock is unchanged.
+	 */
+	@Override
+	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
+		FormerKeysClaim claim = request.formerKeys();
+		return (claim != null) ? new FormerKeysRequest(this.store, request, claim).transfer(successor)
+				: this.store.transfer(request, successor);
 	}
 
 	@Override
@@ -186,6 +198,28 @@ public final class FormerKeysStore implements LockStore {
 				checkOwnHolders(before);
 				return orFormer(before, formers);
 			});
+		}).thenCompose(this::revokeToken);
+	}
+
+	/**
+	 * Free the former keys of a lock token, and end its use. The lock does not name the
+	 * instance that runs code under the token, but the use key does.
+	 */
+	private CompletionStage<LockState> revokeToken(LockState before) {
+		TokenOwner owner = TokenOwner.parse(before.holder());
+		if (owner == null) {
+			return CompletableFuture.completedStage(before);
+		}
+		CompletionStage<LockState> use = this.store.forceRelease(owner.useKey());
+		for (LeaseRequest key : owner.requests(before.key(), before.remaining().plusMillis(1))) {
+			use = use.thenCombine(this.store.release(key), (state, released) -> state);
+		}
+		return use.thenApply((state) -> {
+			StoreListener own = this.listener;
+			if (own != null) {
+				holders(state).forEach(own::revoked);
+			}
+			return before;
 		});
 	}
 

@@ -123,6 +123,24 @@ public interface LockStore {
 	}
 
 	/**
+	 * Give an exclusive lock to another owner, atomically and only if the owner of the
+	 * request holds it. Waiters keep their places. Repeating a transfer is harmless.
+	 * <p>
+	 * Only {@link io.distributedlock.LockToken lock tokens} need this. Any instance may
+	 * then renew, keep and release the lock for the new owner. If this method throws an
+	 * exception, the lock must be unchanged.
+	 * @param request the lease, with the new time to live of the lock from now on
+	 * @param successor the token of the new owner
+	 * @return whether the new owner holds the lock
+	 * @throws UnsupportedOperationException by default
+	 * @since 0.1.0
+	 */
+	default CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
+		throw new UnsupportedOperationException(
+				getClass().getName() + " has no lock tokens. Override transfer(LeaseRequest, String).");
+	}
+
+	/**
 	 * Return the state of a lock without changing it.
 	 * @param key the key of the lock
 	 * @return the state of the lock

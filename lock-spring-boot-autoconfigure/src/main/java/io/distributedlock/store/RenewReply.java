@@ -1,5 +1,9 @@
 package io.distributedlock.store;
 
+import java.util.List;
+
+import io.distributedlock.InternalApi;
+
 /**
  * The answer to a request to renew a lease.
  *
@@ -20,6 +24,20 @@ public enum RenewReply {
 	/**
 	 * The store does not know whether the owner holds the lock.
 	 */
-	UNKNOWN
+	UNKNOWN;
+
+	/**
+	 * Combine the replies for the keys of one lock.
+	 * @param replies the replies
+	 * @return the worst of them
+	 * @hidden
+	 */
+	@InternalApi
+	public static RenewReply ofAll(List<RenewReply> replies) {
+		if (replies.contains(LOST)) {
+			return LOST;
+		}
+		return replies.contains(UNKNOWN) ? UNKNOWN : RENEWED;
+	}
 
 }

@@ -87,6 +87,11 @@ final class TestLockStore implements LockStore, JobRecordStore {
 	}
 
 	@Override
+	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
+		return ask(() -> this.locks.transfer(request, successor));
+	}
+
+	@Override
 	public CompletionStage<LockState> inspect(String key) {
 		return ask(() -> this.locks.inspect(key));
 	}

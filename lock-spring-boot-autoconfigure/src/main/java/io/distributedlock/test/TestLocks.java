@@ -25,6 +25,7 @@ import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.store.TokenOwner;
 
 import org.springframework.util.Assert;
 
@@ -158,6 +159,12 @@ public final class TestLocks implements AutoCloseable {
 		}
 		else {
 			join(this.store.locks().forceRelease(key));
+			TokenOwner token = TokenOwner.parse(state.holder());
+			if (token != null) {
+				// This tells the code that runs under the token
+				join(this.store.locks().forceRelease(token.useKey()));
+				token.requests(key, Duration.ZERO).forEach(this.store.locks()::release);
+			}
 		}
 	}
 

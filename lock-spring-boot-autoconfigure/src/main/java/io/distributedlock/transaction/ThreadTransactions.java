@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.support.StaticListableBeanFactory;
 import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
@@ -227,6 +228,21 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	@Override
 	public boolean postponeRelease(Runnable release) {
 		return isTransactionOpen() && TransactionLocks.current().keep(release);
+	}
+
+	@Override
+	public void onRollback(Runnable action) {
+		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+			@Override
+			public void afterCompletion(int status) {
+				// After an unknown outcome, the caller gets an exception, too
+				if (status != STATUS_COMMITTED) {
+					action.run();
+				}
+			}
+
+		});
 	}
 
 	/**

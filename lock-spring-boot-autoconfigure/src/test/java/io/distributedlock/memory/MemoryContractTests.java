@@ -5,6 +5,7 @@ import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractLockTokenContract;
 import io.distributedlock.contract.AbstractOnceContract;
 import io.distributedlock.contract.AbstractSharedLockOperationsContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
@@ -115,6 +116,16 @@ class MemoryContractTests {
 
 	@Nested
 	class Once extends AbstractOnceContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	class LockTokens extends AbstractLockTokenContract {
 
 		@Override
 		protected LockStore createStore() {

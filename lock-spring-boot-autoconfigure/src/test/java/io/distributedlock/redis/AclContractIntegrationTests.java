@@ -3,6 +3,7 @@ package io.distributedlock.redis;
 import io.distributedlock.contract.AbstractDeadlockContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractLockTokenContract;
 import io.distributedlock.contract.AbstractOnceContract;
 import io.distributedlock.contract.AbstractSharedLockOperationsContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
@@ -133,6 +134,20 @@ class AclContractIntegrationTests {
 	@Nested
 	@Tag("full")
 	class Once extends AbstractOnceContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	class LockTokens extends AbstractLockTokenContract {
+
+		LockTokens() {
+			DocumentedUser.create(AclContractIntegrationTests.this.redis);
+		}
 
 		@Override
 		protected LockStore createStore() {

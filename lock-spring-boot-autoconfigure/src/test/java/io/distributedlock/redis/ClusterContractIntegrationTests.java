@@ -6,6 +6,7 @@ import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractLockTokenContract;
 import io.distributedlock.contract.AbstractOnceContract;
 import io.distributedlock.contract.AbstractSharedLockOperationsContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
@@ -144,6 +145,17 @@ class ClusterContractIntegrationTests {
 	@Nested
 	@Tag("full")
 	class Once extends AbstractOnceContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	@Tag("full")
+	class LockTokens extends AbstractLockTokenContract {
 
 		@Override
 		protected LockStore createStore() {

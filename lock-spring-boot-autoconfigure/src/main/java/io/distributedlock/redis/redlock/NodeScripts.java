@@ -32,6 +32,8 @@ final class NodeScripts {
 
 	private static final LuaScript KEEP = LuaScript.load("redlock/keep.lua");
 
+	private static final LuaScript TRANSFER = LuaScript.load("transfer.lua");
+
 	private static final LuaScript RESTORE = LuaScript.load("redlock/restore.lua");
 
 	private static final LuaScript INSPECT = LuaScript.load("redlock/inspect.lua");
@@ -200,6 +202,11 @@ final class NodeScripts {
 	 */
 	ScriptCall<?, Long> keep(LeaseRequest request) {
 		return call(KEEP, "keep", request, bytes(request.owner()), millis(request.ttl()));
+	}
+
+	ScriptCall<?, Long> transfer(LeaseRequest request, String successor) {
+		return ScriptCall.number(TRANSFER, lock(request), bytes(request.owner()), millis(request.ttl()),
+				bytes(successor));
 	}
 
 	private Leftover leftover(ScriptCall<?, Long> removal) {

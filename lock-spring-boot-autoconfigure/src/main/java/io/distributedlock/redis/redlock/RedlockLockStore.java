@@ -216,6 +216,24 @@ public final class RedlockLockStore implements LockStore {
 				(node) -> node.run(quorum.scripts().keep(request)));
 	}
 
+	/**
+	 * {@inheritDoc}
+	 * <p>
+	 * The new owner gets the votes that the owner has. As for a release, a majority
+	 * decides.
+	 */
+	@Override
+	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
+		Quorum quorum = running();
+		LockStoreException refused = refuse(List.of(request));
+		if (refused != null) {
+			throw refused;
+		}
+		quorum.owners().end(request);
+		return new Release(quorum, quorum.connected()).start(quorum.times().patience(),
+				(node) -> node.run(quorum.scripts().transfer(request, successor)));
+	}
+
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
 		Quorum quorum = running();

@@ -11,6 +11,7 @@ import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractLockTokenContract;
 import io.distributedlock.contract.AbstractOnceContract;
 import io.distributedlock.contract.AbstractSharedLockOperationsContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
@@ -210,6 +211,16 @@ class ThreeNodesContractIntegrationTests {
 		@Override
 		protected boolean limitsPermits() {
 			return false;
+		}
+
+	}
+
+	@Nested
+	class LockTokens extends AbstractLockTokenContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
 		}
 
 	}

@@ -1,0 +1,121 @@
+package io.distributedlock;
+
+import java.io.Serializable;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.regex.Pattern;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The secret that holds a lock across requests. {@link LockLease#toLockToken(Duration)}
+ * creates it. Whoever has it can
+ * {@link LockOperations#execute(LockSpec, LockToken, LockedAction) run code under the
+ * lock}, {@link LockOperations#extend extend} it or {@link LockOperations#release
+ * release} it, on any instance.
+ * <p>
+ * It is random, and unrelated to the {@link LockLease#fencingToken() fencing token}. Only
+ * {@link #text()} and the serialized form reveal it: the store has a hash.
+ *
+ * @since 0.1.0
+ */
+public final class LockToken implements Serializable {
+
+	/**
+	 * The most characters in the label of a token.
+	 */
+	public static final int MAX_LABEL_LENGTH = 100;
+
+	private static final long serialVersionUID = 1L;
+
+	private static final Pattern TEXT = Pattern.compile("[\\w-]{43}");
+
+	private static final SecureRandom RANDOM = new SecureRandom();
+
+	private final String text;
+
+	private LockToken(String text) {
+		this.text = text;
+	}
+
+	/**
+	 * Read a token that a client has sent back. Does not ask the store.
+	 * @param text what {@link #text()} has returned
+	 * @return the token
+	 * @throws InvalidLockTokenException if the text is null, or does not have the form of
+	 * a token
+	 */
+	public static LockToken parse(@Nullable String text) {
+		if (text == null || !TEXT.matcher(text).matches()) {
+			// The text may be most of a real token, so the message leaves it out
+			throw new InvalidLockTokenException(
+					"The lock token is missing or was altered. Pass the result of LockToken.text() unchanged.");
+		}
+		return new LockToken(text);
+	}
+
+	/**
+	 * Create a token that holds no lock yet.
+	 * @return the token
+	 * @hidden
+	 */
+	@InternalApi
+	public static LockToken random() {
+		byte[] secret = new byte[32];
+		RANDOM.nextBytes(secret);
+		return new LockToken(encode(secret));
+	}
+
+	/**
+	 * Return the token for a client. Keep it out of logs, as you would a password.
+	 * @return 43 letters, digits, {@code -} and {@code _}
+	 */
+	public String text() {
+		return this.text;
+	}
+
+	/**
+	 * Return what the store may know of this token.
+	 * @param key the key of a lock
+	 * @return a hash of both, with the same form as a token
+	 * @hidden
+	 */
+	@InternalApi
+	public String hash(String key) {
+		try {
+			return encode(
+					MessageDigest.getInstance("SHA-256").digest((this.text + key).getBytes(StandardCharsets.UTF_8)));
+		}
+		catch (NoSuchAlgorithmException ex) {
+			throw new IllegalStateException("Every JVM must have SHA-256", ex);
+		}
+	}
+
+	private static String encode(byte[] bytes) {
+		return Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
+	}
+
+	@Override
+	public boolean equals(@Nullable Object other) {
+		return other instanceof LockToken that && hash("").equals(that.hash(""));
+	}
+
+	@Override
+	public int hashCode() {
+		return hash("").hashCode();
+	}
+
+	/**
+	 * Describe this token without revealing it.
+	 * @return a text that {@link #parse} refuses
+	 */
+	@Override
+	public String toString() {
+		return "LockToken[hash=%s]".formatted(hash("").substring(0, 8));
+	}
+
+}

@@ -1,0 +1,349 @@
+package io.distributedlock.engine;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+
+import io.distributedlock.InvalidLockTokenException;
+import io.distributedlock.KeySpellings;
+import io.distributedlock.LockException;
+import io.distributedlock.LockInterruptedException;
+import io.distributedlock.LockLostException;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreException;
+import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.LockThreads;
+import io.distributedlock.LockToken;
+import io.distributedlock.ReleaseOutcome;
+import io.distributedlock.internal.Futures;
+import io.distributedlock.store.AcquireReply;
+import io.distributedlock.store.LeaseRequest;
+import io.distributedlock.store.LockState;
+import io.distributedlock.store.LockStore;
+import io.distributedlock.store.RenewReply;
+import io.distributedlock.store.TokenOwner;
+import io.distributedlock.store.TokenUse;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.util.Assert;
+
+/**
+ * Turns leases into lock tokens, and lock tokens into leases. Between its uses, a token
+ * exists only in the store, as a {@link TokenOwner}. Each {@link TokenUse use} is an
+ * ordinary lease to the rest of the engine. All methods block.
+ */
+final class LockTokens {
+
+	/**
+	 * Ends the owner of a use key that is held for a few round trips only. Other uses
+	 * wait for it, so that a periodic extension never makes a save fail.
+	 */
+	private static final String EXTENDING = "-extending";
+
+	private static final long POLL_INTERVAL = Duration.ofMillis(5).toNanos();
+
+	private final LockStore store;
+
+	private final LockSettings settings;
+
+	private final LockClock clock;
+
+	private final OwnerTokens ownerTokens;
+
+	private final ThreadLeases threadLeases;
+
+	private final TransactionHooks transactionHooks;
+
+	private final BackgroundReleases releases;
+
+	private final LeaseWatch watch;
+
+	private final Waits waits;
+
+	LockTokens(LockStore store, LockSettings settings, LockClock clock, OwnerTokens ownerTokens,
+			ThreadLeases threadLeases, TransactionHooks transactionHooks, BackgroundReleases releases, LeaseWatch watch,
+			Waits waits) {
+		this.store = store;
+		this.settings = settings;
+		this.clock = clock;
+		this.ownerTokens = ownerTokens;
+		this.threadLeases = threadLeases;
+		this.transactionHooks = transactionHooks;
+		this.releases = releases;
+		this.watch = watch;
+		this.waits = waits;
+	}
+
+	// A lease becomes a token
+
+	LockToken create(LeaseHandle entry, Duration ttl, @Nullable String label) {
+		HeldLease lease = entry.lease();
+		LockSpec.checkTtl(ttl);
+		refuseToBlock(lease.key());
+		entry.ensureHeld();
+		String obstacle = obstacle(lease, ttl);
+		if (obstacle != null) {
+			throw new IllegalStateException(LockException
+				.printable("Lock '%s' cannot become a lock token: %s".formatted(lease.key(), obstacle)));
+		}
+		LockToken token = LockToken.random();
+		TokenOwner owner = TokenOwner.of(lease.request(), lease.fencingToken(), token, label);
+		boolean ofThisThread = entry.isAttached() && lease.thread() == Thread.currentThread();
+		boolean inTransaction = ofThisThread && this.transactionHooks.postponeRelease(() -> {
+		});
+		try {
+			transfer(lease, owner, ttl);
+			// Only now, so that a failure leaves the thread with a lease that guards its
+			// commit
+			LeaseHandle use = inTransaction ? begin(specOf(lease), token) : null;
+			entry.releaseAtOnce();
+			if (use != null) {
+				// The caller will not get the token, or must not work with it
+				this.transactionHooks.onRollback(useOf(use)::releaseAtEnd);
+				use.release();
+			}
+			return token;
+		}
+		catch (LockException ex) {
+			if (lease.isTransferred()) {
+				owner.requests(lease.key(), ttl).forEach((request) -> this.releases.release(request, 0, true));
+				lease.setTransferred(false);
+				this.watch.lose(lease, "it could not be turned into a lock token");
+			}
+			throw ex;
+		}
+	}
+
+	private @Nullable String obstacle(HeldLease lease, Duration ttl) {
+		long now = this.clock.nanoTime();
+		if (TokenUse.of(lease.request()) != null) {
+			return "a token holds it already. Extend that token.";
+		}
+		if (lease.permits() > 1) {
+			return "it is shared or has permits. Acquire an exclusive lock.";
+		}
+		if (lease.hasOtherEntries()) {
+			return "an outer call or the transaction holds it, too. Make the token from the outermost lease.";
+		}
+		if (lease.restOfMinHold(now) > 0) {
+			return "the token could release it before its 'minHold' or 'keepFor' is over. Remove that setting.";
+		}
+		return lease.isExtensibleTo(ttl, now) ? null
+				: "the token would outlast its 'maxHold'. Raise that, or give the token a shorter time.";
+	}
+
+	private void transfer(HeldLease lease, TokenOwner owner, Duration ttl) {
+		CompletionStage<Boolean> transferred;
+		lease.forbidPassing();
+		lease.setTransferred(true);
+		try {
+			transferred = this.store.transfer(lease.request().withTtl(ttl), owner.text());
+		}
+		catch (RuntimeException ex) {
+			// The store has refused before it changed anything
+			lease.setTransferred(false);
+			this.watch.loseIfForgotten(lease);
+			throw ex;
+		}
+		// The renewal prolongs the fence, which shows since when the lock is held
+		if (!await(lease.key(), transferred) || !renew(lease.key(), owner.requests(lease.key(), ttl))) {
+			throw new LockLostException(lease.key(),
+					"Lock '%s' was lost before it became a lock token. Acquire it again.".formatted(lease.key()));
+		}
+	}
+
+	private static LockSpec specOf(HeldLease lease) {
+		return LockSpec.of(lease.key()).withName(lease.name()).withTtl(lease.ttl()).withRenew(true);
+	}
+
+	// A token is used
+
+	/**
+	 * Return whether the current thread uses a token already.
+	 */
+	boolean isUsedHere(LockSpec spec, LockToken token) {
+		return ownUse(spec, token) != null;
+	}
+
+	private @Nullable TokenUse ownUse(LockSpec spec, LockToken token) {
+		Assert.notNull(token, "'token' must not be null");
+		Assert.isTrue(spec.permits() == 1, "'spec' must be an exclusive lock, as only that can have a lock token");
+		HeldLease lease = this.threadLeases.find(spec.key());
+		TokenUse use = (lease != null) ? TokenUse.of(lease.request()) : null;
+		if (lease == null || use == null || !use.owner().hash().equals(token.hash(spec.key()))) {
+			return null;
+		}
+		if (use.isReleased()) {
+			throw invalid(spec.key());
+		}
+		long now = this.clock.nanoTime();
+		if (!lease.isHeld(now)) {
+			throw Loss.exception(lease, "was lost while this thread used its lock token.", now);
+		}
+		return use;
+	}
+
+	/**
+	 * Begin a use, as a lease of the current thread.
+	 */
+	LeaseHandle begin(LockSpec wanted, LockToken token) {
+		String key = wanted.key();
+		refuseToBlock(key);
+		long startedAt = this.clock.nanoTime();
+		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
+		LockSpec spec = KeySpellings.add(wanted.withMinHold(null), owner.formerKeys());
+		Duration ttl = QueueKey.of(spec, this.settings).ttl();
+		LeaseRequest useKey = takeUseKey(key, owner, ttl, "");
+		LeaseRequest request = useKey;
+		try {
+			// Again, as another use may have extended the token since
+			long sentAt = this.clock.nanoTime();
+			LockState state = await(key, this.store.inspect(key));
+			ownerOf(state, token);
+			request = new TokenUse(owner, sentAt + state.remaining().toNanos(), this.clock::nanoTime).request(key,
+					useKey.owner(), ttl);
+			if (!renew(key, List.of(request))) {
+				throw invalid(key);
+			}
+			return this.waits.adopt(spec, request, owner.fencingToken(), startedAt, sentAt);
+		}
+		catch (RuntimeException ex) {
+			this.releases.release(request, 0, false);
+			throw ex;
+		}
+	}
+
+	void extend(LockSpec spec, LockToken token, Duration ttl) {
+		String key = spec.key();
+		LockSpec.checkTtl(ttl);
+		refuseToBlock(key);
+		QueueKey options = QueueKey.of(spec, this.settings);
+		Duration maxHold = options.maxHold();
+		Assert.isTrue(maxHold == null || ttl.compareTo(maxHold) <= 0,
+				() -> "'ttl' must not be longer than 'maxHold' (%s) but is %s".formatted(maxHold, ttl));
+		TokenUse own = ownUse(spec, token);
+		if (own != null) {
+			long end = this.clock.nanoTime() + ttl.toNanos();
+			extend(key, own.owner(), ttl);
+			own.extendedTo(end);
+			return;
+		}
+		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
+		LeaseRequest useKey = takeUseKey(key, owner, options.ttl(), EXTENDING);
+		try {
+			extend(key, owner, ttl);
+		}
+		finally {
+			this.releases.release(useKey, 0, false);
+		}
+	}
+
+	private void extend(String key, TokenOwner owner, Duration ttl) {
+		if (!renew(key, owner.requests(key, ttl))) {
+			throw invalid(key);
+		}
+	}
+
+	ReleaseOutcome release(LockSpec spec, LockToken token) {
+		TokenUse own = ownUse(spec, token);
+		if (own != null) {
+			own.releaseAtEnd();
+			return ReleaseOutcome.STILL_HELD;
+		}
+		LeaseHandle use = begin(spec, token);
+		useOf(use).releaseAtEnd();
+		return use.release();
+	}
+
+	private static TokenUse useOf(LeaseHandle entry) {
+		return Objects.requireNonNull(TokenUse.of(entry.lease().request()));
+	}
+
+	private static TokenOwner ownerOf(LockState state, LockToken token) {
+		TokenOwner owner = TokenOwner.parse(state.holder());
+		if (owner == null || !owner.hash().equals(token.hash(state.key()))) {
+			throw invalid(state.key());
+		}
+		return owner;
+	}
+
+	private static InvalidLockTokenException invalid(String key) {
+		return new InvalidLockTokenException(("The lock token does not hold lock '%s': it has expired, was released, "
+				+ "revoked or altered, or belongs to another lock. Acquire the lock again, and read the data again.")
+			.formatted(key));
+	}
+
+	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose) {
+		LeaseRequest request = new LeaseRequest(owner.useKey(), this.ownerTokens.next() + purpose, ttl);
+		long startedAt = this.clock.nanoTime();
+		try {
+			while (true) {
+				AcquireReply reply = await(key, this.store.acquire(request, false));
+				if (!(reply instanceof AcquireReply.Busy busy)) {
+					Assert.state(reply instanceof AcquireReply.Granted, "A failed request must fail its stage");
+					return request;
+				}
+				Duration waited = Duration.ofNanos(this.clock.nanoTime() - startedAt);
+				// A quorum names the owner itself if it has granted an earlier request
+				boolean brief = busy.holder().endsWith(EXTENDING) || busy.holder().equals(request.owner());
+				if (!brief || waited.compareTo(this.settings.responseTimeout()) > 0) {
+					throw LockNotAcquiredException.refused(key, waited, "another call uses its lock token",
+							OwnerTokens.describe(busy.holder(), busy.heldFor()), null, List.of());
+				}
+				LockSupport.parkNanos(POLL_INTERVAL);
+			}
+		}
+		catch (RuntimeException ex) {
+			this.releases.release(request, 0, ex instanceof LockStoreUnavailableException);
+			throw ex;
+		}
+	}
+
+	// The store is asked
+
+	private boolean renew(String key, List<LeaseRequest> requests) {
+		RenewReply reply = RenewReply.ofAll(await(key, this.store.renew(requests)));
+		if (reply == RenewReply.UNKNOWN) {
+			throw unavailable(key, "the store cannot tell who holds the lock", null);
+		}
+		return reply == RenewReply.RENEWED;
+	}
+
+	private <T> T await(String key, CompletionStage<T> reply) {
+		Duration timeout = this.settings.responseTimeout();
+		try {
+			return reply.toCompletableFuture().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+		}
+		catch (TimeoutException ex) {
+			throw unavailable(key, "the store gave no reply within " + timeout, null);
+		}
+		catch (ExecutionException ex) {
+			Throwable cause = Futures.unwrapAll(ex);
+			if (cause instanceof LockStoreUnavailableException) {
+				throw unavailable(key, Futures.reason(cause), cause);
+			}
+			throw new LockStoreException(
+					"The store has refused the lock token of '%s': %s".formatted(key, Futures.reason(cause)), cause);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+			throw new LockInterruptedException(key);
+		}
+	}
+
+	private static LockStoreUnavailableException unavailable(String key, String reason, @Nullable Throwable cause) {
+		return new LockStoreUnavailableException(
+				"The lock token of '%s' was not confirmed: %s. Try again later.".formatted(key, reason), cause);
+	}
+
+	private static void refuseToBlock(String key) {
+		LockThreads.refuseToBlock(key, "Work with the lock token on another thread.");
+	}
+
+}

@@ -1,0 +1,201 @@
+package io.distributedlock.store;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+
+import io.distributedlock.InternalApi;
+import io.distributedlock.LockStoreUnavailableException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One use of a lock token, which the engine sees as an ordinary lease.
+ * <p>
+ * The lock keeps its {@link TokenOwner}. The use holds a second lock, the
+ * {@link TokenOwner#useKey() use key}, which keeps other uses out. If its instance dies,
+ * that key expires and the token can be used again.
+ * <p>
+ * A renewal prolongs both locks, so that the token does not expire under running code. At
+ * the end, the lock gets back the expiry of the token.
+ *
+ * @since 0.1.0
+ * @hidden
+ */
+@InternalApi
+public final class TokenUse {
+
+	private static final Duration NOT_RENEWED = Duration.ofMillis(1);
+
+	private final TokenOwner owner;
+
+	private final LongSupplier nanoTime;
+
+	private final AtomicLong expiry;
+
+	/**
+	 * When the lock would end if this use left it as it is.
+	 */
+	private final AtomicLong renewedUntil;
+
+	private volatile boolean released;
+
+	private volatile boolean ended;
+
+	/**
+	 * Begin a use, whose use key is held.
+	 * @param owner the owner of the lock
+	 * @param expiry when the token expires
+	 * @param nanoTime the monotonic clock
+	 */
+	public TokenUse(TokenOwner owner, long expiry, LongSupplier nanoTime) {
+		this.owner = owner;
+		this.nanoTime = nanoTime;
+		this.expiry = new AtomicLong(expiry);
+		this.renewedUntil = new AtomicLong(expiry);
+	}
+
+	/**
+	 * Return the use for which a request stands.
+	 * @param request the request of a lease
+	 * @return the use, or null for any other lease
+	 */
+	public static @Nullable TokenUse of(LeaseRequest request) {
+		FormerKeysClaim claim = request.formerKeys();
+		return (claim != null) ? claim.tokenUse() : null;
+	}
+
+	/**
+	 * Return the request with which the engine renews and releases this use.
+	 * @param key the key of the lock
+	 * @param user the owner of the use key
+	 * @param ttl the time to live of the lease
+	 * @return the request, which only a {@link FormerKeysStore} understands
+	 */
+	public LeaseRequest request(String key, String user, Duration ttl) {
+		return new LeaseRequest(key, user, ttl, Duration.ZERO, new FormerKeysClaim(this));
+	}
+
+	public TokenOwner owner() {
+		return this.owner;
+	}
+
+	/**
+	 * Record that the store has extended the token.
+	 * @param end its new expiry, unless it has a later one
+	 */
+	public void extendedTo(long end) {
+		raise(this.expiry, end);
+	}
+
+	/**
+	 * Free the lock when this use ends.
+	 */
+	public void releaseAtEnd() {
+		this.released = true;
+	}
+
+	public boolean isReleased() {
+		return this.released;
+	}
+
+	private static void raise(AtomicLong time, long end) {
+		time.accumulateAndGet(end, (current, given) -> (given - current > 0) ? given : current);
+	}
+
+	/**
+	 * Return how many {@link KeyGroup#renewals() renewals} the use needs.
+	 */
+	int size() {
+		return 2 + this.owner.formerKeys().size();
+	}
+
+	KeyGroup keys(LockStore store, LeaseRequest request) {
+		return new Keys(store, request);
+	}
+
+	private final class Keys implements KeyGroup {
+
+		private final LockStore store;
+
+		private final LeaseRequest request;
+
+		private final LeaseRequest useKey;
+
+		Keys(LockStore store, LeaseRequest request) {
+			this.store = store;
+			this.request = request;
+			this.useKey = new LeaseRequest(owner().useKey(), request.owner(), request.ttl());
+		}
+
+		@Override
+		public List<LeaseRequest> renewals() {
+			// After the end, nothing would give the lock its expiry back
+			Duration ttl = TokenUse.this.ended ? NOT_RENEWED : this.request.ttl();
+			raise(TokenUse.this.renewedUntil, TokenUse.this.nanoTime.getAsLong() + ttl.toNanos());
+			return Stream
+				.concat(Stream.of(this.useKey.withTtl(ttl)), owner().requests(this.request.key(), ttl).stream())
+				.toList();
+		}
+
+		@Override
+		public RenewReply renewed(List<RenewReply> replies) {
+			return RenewReply.ofAll(replies);
+		}
+
+		@Override
+		public CompletionStage<Boolean> release() {
+			return end(Duration.ZERO);
+		}
+
+		@Override
+		public CompletionStage<Boolean> keep() {
+			return end(this.request.ttl());
+		}
+
+		/**
+		 * The engine may repeat this much later. So the lock is changed only while the
+		 * use key shows that no other use has begun.
+		 * @param kept for how long the lock must stay taken in any case
+		 */
+		private CompletionStage<Boolean> end(Duration kept) {
+			TokenUse.this.ended = true;
+			if (!isReleased() && kept.isZero() && TokenUse.this.renewedUntil.get() - TokenUse.this.expiry.get() <= 0) {
+				return this.store.release(this.useKey);
+			}
+			// The time for which the lock is kept must not prolong the use key
+			LeaseRequest check = kept.isZero() ? this.useKey : this.useKey.withTtl(NOT_RENEWED);
+			return this.store.renew(List.of(check)).thenCompose((replies) -> switch (replies.get(0)) {
+				case RENEWED -> leaveLock(kept);
+				case LOST -> CompletableFuture.completedStage(false);
+				case UNKNOWN ->
+					throw new LockStoreUnavailableException("The store cannot tell who uses a lock token", null);
+			}).thenCompose((held) -> this.store.release(this.useKey).thenApply((ignored) -> held));
+		}
+
+		private CompletionStage<Boolean> leaveLock(Duration kept) {
+			Duration rest = Duration.ofNanos(TokenUse.this.expiry.get() - TokenUse.this.nanoTime.getAsLong());
+			if (!isReleased() && rest.compareTo(NOT_RENEWED) >= 0) {
+				return forEachKey((rest.compareTo(kept) > 0) ? rest : kept, this.store::keep);
+			}
+			if (!kept.isZero()) {
+				// The lock stays taken, but the token must not open it any more
+				return forEachKey(kept, (each) -> this.store.transfer(each, this.request.owner()));
+			}
+			// A store shortens the fence only if the release names a long time to live
+			return forEachKey((rest.compareTo(this.request.ttl()) > 0) ? rest : this.request.ttl(),
+					this.store::release);
+		}
+
+		private CompletionStage<Boolean> forEachKey(Duration ttl,
+				Function<LeaseRequest, CompletionStage<Boolean>> operation) {
+			return FormerKeysRequest.all(owner().requests(this.request.key(), ttl).stream().map(operation).toList());
+		}
+
+	}
+
+}
