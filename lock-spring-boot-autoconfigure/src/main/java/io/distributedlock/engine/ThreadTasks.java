@@ -26,9 +26,12 @@ public final class ThreadTasks {
 
 	private static final ThreadLocal<@Nullable ThreadTasks> OF_THREAD = new ThreadLocal<>();
 
-	private static final int MIN_PURGE_SIZE = 1000;
+	private static final int MIN_SWEEP_SIZE = 16;
 
-	private static final int MIN_TRIM_SIZE = 16;
+	/**
+	 * With more entries than this, a sweep drops those whose leases have ended.
+	 */
+	private static final int DROP_SIZE = 1000;
 
 	private final List<Entry> entries = new ArrayList<>();
 
@@ -39,9 +42,7 @@ public final class ThreadTasks {
 
 	private @Nullable String executorTask;
 
-	private int purgeSize = MIN_PURGE_SIZE;
-
-	private int trimSize = MIN_TRIM_SIZE;
+	private int sweepSize = MIN_SWEEP_SIZE;
 
 	/**
 	 * Stands for the lost entries that were dropped to bound the memory of a thread that
@@ -81,15 +82,10 @@ public final class ThreadTasks {
 	 */
 	static void add(LeaseHandle handle, @Nullable String executorTask) {
 		ThreadTasks tasks = ofThread();
-		if (tasks.entries.isEmpty() || tasks.entries.size() > tasks.trimSize) {
-			// trim() misses entries that were released out of order or by other threads
-			tasks.entries.removeIf((entry) -> entry.handle().isOver());
-			tasks.trimSize = Math.max(2 * tasks.entries.size(), MIN_TRIM_SIZE);
+		if (tasks.entries.isEmpty() || tasks.entries.size() >= tasks.sweepSize) {
+			tasks.sweep();
 		}
 		tasks.entries.add(new Entry(handle, ++tasks.count, executorTask));
-		if (tasks.entries.size() > tasks.purgeSize) {
-			tasks.purge();
-		}
 	}
 
 	/**
@@ -157,11 +153,18 @@ public final class ThreadTasks {
 		return taken;
 	}
 
-	private void purge() {
+	/**
+	 * Remove the entries that {@link #trim()} misses, because they were released out of
+	 * order, by other threads or never. The next sweep follows when the list has doubled,
+	 * so the cost for each entry is constant.
+	 */
+	private void sweep() {
 		this.entries.removeIf((entry) -> entry.handle().isOver());
-		this.entries.stream().filter((entry) -> entry.handle().lease().hasEnded()).forEach(this::drop);
-		this.entries.removeIf((entry) -> entry.handle().isOver());
-		this.purgeSize = Math.max(2 * this.entries.size(), MIN_PURGE_SIZE);
+		if (this.entries.size() > DROP_SIZE) {
+			this.entries.stream().filter((entry) -> entry.handle().lease().hasEnded()).forEach(this::drop);
+			this.entries.removeIf((entry) -> entry.handle().isOver());
+		}
+		this.sweepSize = Math.max(2 * this.entries.size(), MIN_SWEEP_SIZE);
 	}
 
 	private void drop(Entry entry) {
