@@ -80,11 +80,26 @@ public @interface ScheduledLock {
 	/**
 	 * What happens when the store of the locks fails. With {@link OnStoreFailure#THROW},
 	 * a due time that no instance has claimed is tried again for
-	 * {@code distributed-lock.job-grace-period}.
+	 * {@code distributed-lock.job-grace-period}. If a task of the application calls the
+	 * job, see {@link #retryCallingTask()}.
 	 * @return what to do if the store fails
 	 * @see DistributedLock#onStoreFailure()
 	 */
 	@AliasFor(annotation = DistributedLock.class)
 	OnStoreFailure onStoreFailure() default OnStoreFailure.THROW;
+
+	/**
+	 * Whether a scheduled task that calls this job, such as a loop over tenants, may be
+	 * executed again if the store fails at its due time. Keys that have run are skipped
+	 * then, but all other code of the task runs again, and can overlap the next execution
+	 * of that task.
+	 * <p>
+	 * The job's own {@code @Scheduled}, and a task that is a method reference to the job,
+	 * have no other code. They are tried again regardless of this attribute.
+	 * @return whether the calling task may be repeated; otherwise the due time is left
+	 * out, with a warning
+	 * @since 0.1.0
+	 */
+	boolean retryCallingTask() default false;
 
 }

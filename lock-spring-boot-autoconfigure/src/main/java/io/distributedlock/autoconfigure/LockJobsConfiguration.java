@@ -12,6 +12,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
 import org.springframework.context.event.ContextRefreshedEvent;
+import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 
 /**
@@ -42,8 +43,9 @@ class LockJobsConfiguration {
 	 */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static SchedulingConfigurer distributedLockSchedulingConfigurer(Jobs jobs) {
-		return jobs::observe;
+	static SchedulingConfigurer distributedLockSchedulingConfigurer(Jobs jobs,
+			ObjectProvider<TaskScheduler> schedulers) {
+		return (registrar) -> jobs.observe(registrar, schedulers::getIfUnique);
 	}
 
 	/**

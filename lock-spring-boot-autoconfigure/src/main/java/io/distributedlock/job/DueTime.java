@@ -31,8 +31,8 @@ public final class DueTime {
 	/**
 	 * Return the due time of the job that runs on this thread. A job that another job has
 	 * called gets the due time of that job.
-	 * @return the due time; empty outside a job, for a call by hand, and if the scheduler
-	 * is unknown
+	 * @return the due time; empty outside a job, if no scheduled task has caused the
+	 * call, and if the scheduler is unknown
 	 */
 	public static Optional<Instant> current() {
 		return Optional.ofNullable(Firing.bound())

@@ -34,6 +34,11 @@ public final class Firing {
 	private final int round;
 
 	/**
+	 * How the task has reached the job. It is null until a call has read its stack.
+	 */
+	private final @Nullable Route route;
+
+	/**
 	 * Create a firing.
 	 * @param due the due time by the clock; for a fixed delay, by the monotonic clock
 	 * @param clock milliseconds: monotonic for a fixed rate, otherwise the scheduler's
@@ -49,16 +54,18 @@ public final class Firing {
 		this.source = source;
 		this.attempts = new Attempts();
 		this.round = 0;
+		this.route = null;
 	}
 
-	private Firing(Firing original, Task task, int round) {
+	private Firing(Firing original, Task task, int round, @Nullable Route route) {
 		this.task = task;
 		this.due = original.due;
 		this.clock = original.clock;
 		this.dueTime = original.dueTime;
-		this.source = original.source;
+		this.source = (task.kind() != Kind.BY_HAND) ? original.source : null;
 		this.attempts = original.attempts;
 		this.round = round;
+		this.route = route;
 	}
 
 	/**
@@ -68,11 +75,14 @@ public final class Firing {
 	 */
 	public static Firing current(@Nullable Jobs jobs) {
 		Firing firing = bound.get();
-		if (firing != null) {
+		if (firing != null && (firing.source == null || firing.route != null)) {
 			return firing.forCall();
 		}
 		SchedulerStack stack = SchedulerStack.current();
-		return (jobs != null) ? jobs.tasks().firing(stack) : withoutDueTime(stack.kind(() -> false));
+		if (firing == null) {
+			firing = (jobs != null) ? jobs.tasks().firing(stack) : withoutDueTime(stack.kind(() -> false));
+		}
+		return new Firing(firing, firing.task, firing.round, stack.route());
 	}
 
 	static @Nullable Firing bound() {
@@ -126,14 +136,14 @@ public final class Firing {
 	 * Return the same execution, counted as one of another task.
 	 */
 	Firing as(Task other) {
-		return new Firing(this, other, this.round);
+		return new Firing(this, other, this.round, this.route);
 	}
 
 	/**
 	 * Return the firing of a {@link Retry} of the same due time.
 	 */
 	Firing nextRound() {
-		return new Firing(this, this.task, this.round + 1);
+		return new Firing(this, this.task, this.round + 1, null);
 	}
 
 	/**
@@ -142,6 +152,10 @@ public final class Firing {
 	 */
 	int round() {
 		return this.round;
+	}
+
+	@Nullable Route route() {
+		return this.route;
 	}
 
 	Task task() {
@@ -202,6 +216,25 @@ public final class Firing {
 		 * scheduled or by hand.
 		 */
 		UNCERTAIN
+
+	}
+
+	/**
+	 * The code between the beginning of a task and its call of a job.
+	 */
+	enum Route {
+
+		/**
+		 * There is none: the task is the method of the job, or a reference to it.
+		 */
+		DIRECT,
+
+		/**
+		 * The task has published an event, and a listener calls the job.
+		 */
+		LISTENER,
+
+		OTHER
 
 	}
 

@@ -9,8 +9,10 @@ import java.time.Instant;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.job.Firing.Kind;
@@ -25,7 +27,10 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.core.NativeDetector;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.Trigger;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+import org.springframework.scheduling.config.TaskSchedulerRouter;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.StringUtils;
 
 /**
  * Stands between a registrar and its scheduler, and tells {@link PlannedTasks} of each
@@ -35,6 +40,8 @@ final class FiringScheduler implements TaskScheduler {
 
 	private final TaskScheduler scheduler;
 
+	private final Supplier<? extends @Nullable TaskScheduler> schedulerBean;
+
 	private final PlannedTasks tasks;
 
 	private final LongSupplier nanoTime;
@@ -43,8 +50,10 @@ final class FiringScheduler implements TaskScheduler {
 
 	private String lastMethod = "";
 
-	FiringScheduler(TaskScheduler scheduler, PlannedTasks tasks, LongSupplier nanoTime) {
+	FiringScheduler(TaskScheduler scheduler, Supplier<? extends @Nullable TaskScheduler> schedulerBean,
+			PlannedTasks tasks, LongSupplier nanoTime) {
 		this.scheduler = scheduler;
+		this.schedulerBean = schedulerBean;
 		this.tasks = tasks;
 		this.nanoTime = nanoTime;
 	}
@@ -125,6 +134,9 @@ final class FiringScheduler implements TaskScheduler {
 	}
 
 	private <F extends @Nullable ScheduledFuture<?>> F plan(PlannedTask task, Function<Runnable, F> schedule) {
+		if (task.code().tracker() != null && hasOneThread(task.code())) {
+			task.markSerial();
+		}
 		Runnable runnable = this.tasks.add(task);
 		try {
 			F future = schedule.apply(runnable);
@@ -134,6 +146,25 @@ final class FiringScheduler implements TaskScheduler {
 		catch (RuntimeException ex) {
 			this.tasks.remove(task);
 			throw ex;
+		}
+	}
+
+	/**
+	 * Return whether the scheduler of a task executes one task at a time, as Spring
+	 * Boot's does by default.
+	 */
+	private boolean hasOneThread(TaskCode code) {
+		TaskScheduler target = this.scheduler;
+		if (target instanceof TaskSchedulerRouter) {
+			target = StringUtils.hasLength(code.qualifier()) ? null : this.schedulerBean.get();
+		}
+		try {
+			return target instanceof ThreadPoolTaskScheduler pool
+					&& pool.getScheduledExecutor() instanceof ScheduledThreadPoolExecutor threads
+					&& threads.getCorePoolSize() == 1;
+		}
+		catch (IllegalStateException notInitialized) {
+			return false;
 		}
 	}
 

@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockSpec;
+import io.distributedlock.ScheduledLock;
 import io.distributedlock.job.Firing.Kind;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +57,8 @@ public final class Job {
 
 	private final boolean annotated;
 
+	private final boolean retriesCallingTask;
+
 	private boolean oneTime;
 
 	/**
@@ -69,6 +72,8 @@ public final class Job {
 		this.method = ClassUtils.getQualifiedMethodName(method);
 		this.maxTtl = maxTtl;
 		this.annotated = isScheduled(method);
+		ScheduledLock lock = AnnotatedElementUtils.findMergedAnnotation(method, ScheduledLock.class);
+		this.retriesCallingTask = lock != null && lock.retryCallingTask();
 		annotations(method).forEach((schedule) -> add(schedule, resolver));
 	}
 
@@ -125,6 +130,10 @@ public final class Job {
 
 	boolean isAnnotated() {
 		return this.annotated;
+	}
+
+	boolean retriesCallingTask() {
+		return this.retriesCallingTask;
 	}
 
 	/**

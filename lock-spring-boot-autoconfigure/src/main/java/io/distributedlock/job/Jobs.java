@@ -27,6 +27,7 @@ import io.distributedlock.OnStoreFailure;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.Warnings;
+import io.distributedlock.job.Firing.Route;
 import io.distributedlock.job.KeyHistory.Report;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LockStore;
@@ -97,13 +98,15 @@ public final class Jobs implements AopInfrastructureBean {
 	/**
 	 * Learn the due times of the tasks of a registrar.
 	 * @param registrar the registrar, with its final scheduler
+	 * @param schedulerBean supplies the bean that Spring uses if the application has set
+	 * no scheduler, or null if that is not certain
 	 */
-	public void observe(ScheduledTaskRegistrar registrar) {
+	public void observe(ScheduledTaskRegistrar registrar, Supplier<? extends @Nullable TaskScheduler> schedulerBean) {
 		TaskScheduler scheduler = registrar.getScheduler();
 		if (scheduler == null || !this.tasks.hasJobs()) {
 			return;
 		}
-		FiringScheduler observer = new FiringScheduler(scheduler, this.tasks, this.nanoTime);
+		FiringScheduler observer = new FiringScheduler(scheduler, schedulerBean, this.tasks, this.nanoTime);
 		TaskScheduler proxy = observer.withClassOfScheduler();
 		registrar.setTaskScheduler((proxy != null) ? proxy : observer);
 		if (proxy == null && !(scheduler instanceof TaskSchedulerRouter)) {
@@ -195,7 +198,7 @@ public final class Jobs implements AopInfrastructureBean {
 		}
 		JobRun run = new JobRun(this, store, job, spec, this.unknownSchedules.resolve(firing, job, spec),
 				onStoreFailure);
-		if (run.history().called(firing) && this.warnings.isFirst("tasks " + spec.name())) {
+		if (run.history().called(run.firing()) && this.warnings.isFirst("tasks " + spec.name())) {
 			logger.warn(("Two tasks of this instance call job '%s' for the same due time, so one of them is skipped. "
 					+ "If each has its own work, such as a tenant, set the key of its @ScheduledLock.")
 				.formatted(LockException.printable(spec.key())));
@@ -205,17 +208,25 @@ public final class Jobs implements AopInfrastructureBean {
 
 	/**
 	 * Try a run again that has not begun, if it has a due time. That executes its whole
-	 * task again, so the task must be a job's own method, or must call a job that is
-	 * declared for loops: one with a key and without {@code @Scheduled}. Any other task
-	 * may contain code that its author does not expect to be repeated.
+	 * task again, so the task must have no other code, or the job must allow it.
 	 */
 	void retry(JobRun run, Job job) {
 		Firing firing = run.firing();
 		PlannedTask task = firing.source();
 		Duration grace = this.gracePeriod.get();
-		if (task != null && !grace.isZero() && (!job.isAnnotated() || this.tasks.isMethodOfJob(task))) {
-			firing.attempts().retry(() -> new Retry(this, task, firing, grace)).add(run);
+		if (task == null || grace.isZero() || !template().isRunning()) {
+			return;
 		}
+		if (job.retriesCallingTask() || firing.route() == Route.DIRECT || this.tasks.isMethodOfJob(task)) {
+			firing.attempts().retry(() -> new Retry(this, task, firing, grace)).add(run);
+			return;
+		}
+		this.warnings.warn(logger,
+				("Job '%s' is not tried again for its due time %s, because that would repeat the other code of the "
+						+ "task that calls it. Check at the endpoint 'locks' whether another instance has run it. "
+						+ "If that task may be repeated, set retryCallingTask on the job's @ScheduledLock.")
+					.formatted(LockException.printable(run.key()), firing.dueTime()),
+				"retry " + job.method());
 	}
 
 	/**

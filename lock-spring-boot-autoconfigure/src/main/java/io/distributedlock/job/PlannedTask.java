@@ -24,6 +24,8 @@ class PlannedTask {
 
 	private volatile @Nullable Execution latest;
 
+	private volatile boolean serial;
+
 	PlannedTask(TaskCode code, TaskScheduler scheduler) {
 		this.code = code;
 		this.scheduler = scheduler;
@@ -35,6 +37,24 @@ class PlannedTask {
 
 	final TaskScheduler scheduler() {
 		return this.scheduler;
+	}
+
+	/**
+	 * Note that the scheduler executes one task at a time, and that Spring tracks which.
+	 */
+	final void markSerial() {
+		this.serial = true;
+	}
+
+	final boolean isSerial() {
+		return this.serial;
+	}
+
+	/**
+	 * Return whether it is certain that no execution is in progress, even if one is due.
+	 */
+	final boolean isWaiting() {
+		return this.serial && !this.code.isStarted();
 	}
 
 	final void scheduled(@Nullable ScheduledFuture<?> future) {

@@ -18,9 +18,13 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * The task of a job's own {@code @Scheduled} is wrapped, and binds its {@link Firing} to
  * the thread. Other tasks reach the scheduler as they are. If one of them calls a job,
- * the {@link SchedulerStack} shows which one it is. That fails for tasks with the same
- * code, such as one lambda for each tenant. So an application with a job that is
- * scheduled in code has all but the first of those wrapped, too.
+ * the {@link SchedulerStack} shows which one it is.
+ * <p>
+ * A stack cannot tell apart tasks with the same code, such as one lambda for each tenant.
+ * If the scheduler has one thread, the caller is the only task that Spring has marked as
+ * started. With several threads, nothing connects a thread with its task, and a wrong
+ * guess would run a job twice. So an application with a job that is scheduled in code
+ * then has all but the first of those tasks wrapped, too.
  */
 final class PlannedTasks {
 
@@ -80,12 +84,13 @@ final class PlannedTasks {
 		}
 		Set<PlannedTask> alike = this.untouched.computeIfAbsent(code.entry(), (entry) -> ConcurrentHashMap.newKeySet());
 		// Even a task that has ended counts, as its last execution may be in progress
-		if (this.hasJobsInCode && (!alike.isEmpty() || !code.isKnown())) {
+		boolean distinct = alike.stream().allMatch((other) -> other.isSerial() && task.isSerial());
+		if (this.hasJobsInCode && !(distinct && code.isKnown())) {
 			return task.wrapped();
 		}
-		alike.removeIf(PlannedTask::hasEnded);
-		// A one-time task in code looks like a call by hand anyway
-		if (task.repeats() || method != null) {
+		alike.removeIf((other) -> other.hasEnded() && !other.code().isStarted());
+		// A one-time task in code looks like a call by hand, unless it resembles another
+		if (task.repeats() || method != null || (task.isSerial() && !alike.isEmpty())) {
 			alike.add(task);
 		}
 		return code.task();
@@ -126,7 +131,9 @@ final class PlannedTasks {
 		if (entry == null) {
 			return null;
 		}
-		List<Firing> firings = all().stream()
+		List<Firing> firings = this.untouched.values()
+			.stream()
+			.flatMap((alike) -> alike.stream().filter((task) -> alike.size() == 1 || !task.isWaiting()))
 			.filter((task) -> task.code().isEnteredAt(entry))
 			.<Firing>mapMulti((task, found) -> {
 				Firing firing = task.firing(stack.isHandedOver());

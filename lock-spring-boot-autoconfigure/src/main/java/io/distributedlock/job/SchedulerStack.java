@@ -8,9 +8,13 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.job.Firing.Kind;
+import io.distributedlock.job.Firing.Route;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.SpringProxy;
 import org.springframework.aop.interceptor.AsyncExecutionInterceptor;
+import org.springframework.context.event.ApplicationListenerMethodAdapter;
+import org.springframework.context.event.SimpleApplicationEventMulticaster;
 import org.springframework.scheduling.support.DelegatingErrorHandlingRunnable;
 import org.springframework.scheduling.support.ScheduledMethodRunnable;
 
@@ -37,6 +41,9 @@ final class SchedulerStack {
 
 	private static final String FUTURE = "java.util.concurrent.FutureTask";
 
+	private static final Set<Class<?>> EVENTS = Set.of(SimpleApplicationEventMulticaster.class,
+			ApplicationListenerMethodAdapter.class);
+
 	/**
 	 * The frames, the innermost first.
 	 */
@@ -55,6 +62,11 @@ final class SchedulerStack {
 	 * executes none.
 	 */
 	@Nullable StackFrame entry() {
+		int index = indexOfEntry();
+		return (index >= 0) ? this.frames.get(index) : null;
+	}
+
+	private int indexOfEntry() {
 		for (String caller : List.of(METHOD, TaskCode.TRACKING, SCHEDULER)) {
 			int index = indexOf(caller);
 			if (index > 0) {
@@ -62,10 +74,36 @@ final class SchedulerStack {
 					index--;
 				}
 				while (index > 0 && caller.equals(METHOD) && isOfPlatform(this.frames.get(index)));
-				return this.frames.get(index);
+				return index;
 			}
 		}
-		return null;
+		return -1;
+	}
+
+	/**
+	 * Return how the task of this thread has reached the job that is being called.
+	 */
+	Route route() {
+		int entry = indexOfEntry();
+		if (entry <= 0) {
+			return Route.OTHER;
+		}
+		if (this.frames.subList(0, entry).stream().map(StackFrame::getDeclaringClass).anyMatch(EVENTS::contains)) {
+			return Route.LISTENER;
+		}
+		// A method reference has only the frame of its hidden class. The body of a lambda
+		// has another one
+		int first = this.frames.get(entry).getDeclaringClass().isHidden() ? entry - 1 : entry;
+		StackFrame called = this.frames.get(first);
+		// If that proxy has reached its target or another proxy, it is not the job's
+		boolean direct = isOfProxy(called) && this.frames.subList(0, first)
+			.stream()
+			.noneMatch((frame) -> isOfProxy(frame) || frame.getMethodName().equals(called.getMethodName()));
+		return direct ? Route.DIRECT : Route.OTHER;
+	}
+
+	private static boolean isOfProxy(StackFrame frame) {
+		return SpringProxy.class.isAssignableFrom(frame.getDeclaringClass());
 	}
 
 	/**

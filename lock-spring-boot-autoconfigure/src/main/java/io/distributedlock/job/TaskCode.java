@@ -9,6 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.scheduling.SchedulingAwareRunnable;
+import org.springframework.scheduling.config.Task;
+import org.springframework.scheduling.config.TaskExecutionOutcome.Status;
 import org.springframework.scheduling.support.ScheduledMethodRunnable;
 import org.springframework.util.ClassUtils;
 
@@ -18,8 +20,10 @@ import org.springframework.util.ClassUtils;
  * @param task the task as the registrar passes it to the scheduler
  * @param content the {@code Runnable} of the application, or that of Spring for a
  * {@code @Scheduled} method
+ * @param tracker the object in which Spring notes each execution, or null if there is
+ * none
  */
-record TaskCode(Runnable task, Runnable content) {
+record TaskCode(Runnable task, Runnable content, @Nullable Task tracker) {
 
 	/**
 	 * The class in which Spring wraps each task of a registrar.
@@ -34,18 +38,40 @@ record TaskCode(Runnable task, Runnable content) {
 
 	static TaskCode of(Runnable task) {
 		Runnable inner = task;
+		Task tracker = null;
 		try {
 			// Spring has no accessor. ShedLock and OpenTelemetry read the same field
 			while (inner.getClass().getName().equals(TRACKING)) {
-				Field field = inner.getClass().getDeclaredField("runnable");
-				field.setAccessible(true);
-				inner = (Runnable) field.get(inner);
+				inner = (Runnable) read(inner, "runnable");
+			}
+			if (task.getClass().getName().equals(TRACKING)) {
+				tracker = (Task) read(task, "this$0");
 			}
 		}
 		catch (ReflectiveOperationException | RuntimeException ex) {
 			LogFactory.getLog(TaskCode.class).debug("The code of a scheduled task is unknown", ex);
 		}
-		return new TaskCode(task, inner);
+		return new TaskCode(task, inner, tracker);
+	}
+
+	private static Object read(Object object, String name) throws ReflectiveOperationException {
+		Field field = object.getClass().getDeclaredField(name);
+		field.setAccessible(true);
+		return field.get(object);
+	}
+
+	/**
+	 * Return whether Spring has noted the beginning of an execution, and not yet its end.
+	 */
+	boolean isStarted() {
+		return this.tracker != null && this.tracker.getLastExecutionOutcome().status() == Status.STARTED;
+	}
+
+	/**
+	 * Return the name of the scheduler that the task asks for, if any.
+	 */
+	@Nullable String qualifier() {
+		return (this.task instanceof SchedulingAwareRunnable aware) ? aware.getQualifier() : null;
 	}
 
 	/**
@@ -98,15 +124,12 @@ record TaskCode(Runnable task, Runnable content) {
 
 	/**
 	 * Return a task that runs an action in place of this one. It has the same name and
-	 * scheduler. For a {@code @Scheduled} method it also has Spring's own type, from
-	 * which tracing agents and ShedLock read the method.
+	 * scheduler. It also has Spring's type for methods, from which tracing agents and
+	 * ShedLock read the class and the method.
 	 */
 	Runnable replacedBy(Runnable action) {
-		String qualifier = (this.task instanceof SchedulingAwareRunnable aware) ? aware.getQualifier() : null;
-		if (!(this.content instanceof ScheduledMethodRunnable method)) {
-			return new Replacement(this.task, action, qualifier);
-		}
-		return new ScheduledMethodRunnable(method.getTarget(), method.getMethod()) {
+		Object target = (this.content instanceof ScheduledMethodRunnable method) ? method.getTarget() : this.content;
+		return new ScheduledMethodRunnable(target, entry()) {
 
 			@Override
 			public void run() {
@@ -114,36 +137,21 @@ record TaskCode(Runnable task, Runnable content) {
 			}
 
 			@Override
+			public boolean isLongLived() {
+				return task() instanceof SchedulingAwareRunnable aware && aware.isLongLived();
+			}
+
+			@Override
 			public @Nullable String getQualifier() {
-				return qualifier;
+				return qualifier();
+			}
+
+			@Override
+			public String toString() {
+				return task().toString();
 			}
 
 		};
-	}
-
-	private record Replacement(Runnable task, Runnable action,
-			@Nullable String qualifier) implements SchedulingAwareRunnable {
-
-		@Override
-		public void run() {
-			this.action.run();
-		}
-
-		@Override
-		public boolean isLongLived() {
-			return this.task instanceof SchedulingAwareRunnable aware && aware.isLongLived();
-		}
-
-		@Override
-		public @Nullable String getQualifier() {
-			return this.qualifier;
-		}
-
-		@Override
-		public String toString() {
-			return this.task.toString();
-		}
-
 	}
 
 }

@@ -3,13 +3,16 @@ package io.distributedlock.job;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 import io.distributedlock.LockFailureListener;
@@ -33,6 +36,9 @@ import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.task.SyncTaskExecutor;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.annotation.SchedulingConfigurer;
+import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import org.springframework.scheduling.support.CronTrigger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -47,6 +53,13 @@ import static org.awaitility.Awaitility.await;
 class RetryTests {
 
 	private static final Instant SIX = Instant.parse("2026-01-01T06:00:00Z");
+
+	private static final CronTrigger DAILY = new CronTrigger("0 0 6 * * *", ZoneOffset.UTC);
+
+	/**
+	 * The number of tasks that the annotations of this class schedule.
+	 */
+	private static final int ANNOTATED = 9;
 
 	private final MemoryLockStore memory = new MemoryLockStore();
 
@@ -65,6 +78,9 @@ class RetryTests {
 	private volatile boolean forgetful;
 
 	private volatile Consumer<String> body = (name) -> {
+	};
+
+	private BiConsumer<ScheduledTaskRegistrar, Work> tasksInCode = (registrar, work) -> {
 	};
 
 	@AfterEach
@@ -102,6 +118,55 @@ class RetryTests {
 		this.down = false;
 		awaitRetry(scheduler, "loop").fire();
 		assertThat(this.runs).containsExactly("a", "b", "c");
+	}
+
+	@Test
+	void methodReferenceToAJobIsTriedAgain() {
+		this.tasksInCode = (registrar, work) -> {
+			registrar.addTriggerTask(work::inCode, DAILY);
+			registrar.addTriggerTask(work::asyncInCode, DAILY);
+		};
+		ManualScheduler scheduler = start();
+		this.now = SIX;
+		this.down = true;
+		lambdas(scheduler).forEach((entry) -> catchThrowable(entry::fire));
+		this.down = false;
+		patiently().until(() -> scheduler.entries.size() == ANNOTATED + 4);
+		List.copyOf(scheduler.entries).stream().skip(ANNOTATED + 2).forEach(ManualScheduler.Entry::fire);
+		assertThat(this.runs).containsExactlyInAnyOrder("in-code", "async-in-code");
+	}
+
+	@Test
+	void taskWithOtherCodeIsNotRepeatedButCausesAWarning(CapturedOutput output) {
+		this.tasksInCode = (registrar, work) -> {
+			registrar.addTriggerTask(() -> {
+				this.runs.add("loop");
+				List.of("a", "b").forEach(work::ship);
+			}, DAILY);
+			// These references lead to a proxy, but not to a job
+			registrar.addTriggerTask(work::first, DAILY);
+			registrar.addTriggerTask(work::second, DAILY);
+			this.body = (name) -> Map
+				.<String, Runnable>of("first", work::inCode, "second", () -> work.reactive().block())
+				.get(name)
+				.run();
+		};
+		ManualScheduler scheduler = start();
+		this.now = SIX;
+		this.down = true;
+		lambdas(scheduler)
+			.forEach((entry) -> assertThatExceptionOfType(LockStoreException.class).isThrownBy(entry::fire));
+		for (String job : List.of("shipping::a", "in-code", "reactive")) {
+			assertThat(output).contains(
+					"Job '%s' is not tried again for its due time %s, because that would repeat".formatted(job, SIX),
+					"set retryCallingTask");
+		}
+		catchThrowable(() -> scheduler.fire("daily"));
+		this.down = false;
+		// The others failed earlier, so their retries would be there, too
+		awaitRetry(scheduler, "daily");
+		assertThat(scheduler.entries).hasSize(ANNOTATED + 4);
+		assertThat(this.runs).containsExactly("loop", "first", "second");
 	}
 
 	@Test
@@ -172,7 +237,7 @@ class RetryTests {
 		this.down = false;
 		// The others failed earlier, so their retries would be there, too
 		awaitRetry(scheduler, "daily");
-		assertThat(scheduler.entries).hasSize(turnedOff.entries.size() + 1).hasSize(10);
+		assertThat(scheduler.entries).hasSize(turnedOff.entries.size() + 1).hasSize(ANNOTATED + 1);
 	}
 
 	private ManualScheduler failAtSix(String task, String... properties) {
@@ -185,15 +250,19 @@ class RetryTests {
 	}
 
 	/**
-	 * Return the open one-time task that follows the nine of the annotations.
+	 * Return the open one-time task that follows those of the annotations.
 	 */
 	private static ManualScheduler.Entry awaitRetry(ManualScheduler scheduler, String task) {
 		return patiently()
 			.until(() -> scheduler.entries.stream()
-				.skip(9)
+				.skip(ANNOTATED)
 				.filter((entry) -> entry.due != null && entry.task.toString().endsWith("." + task))
 				.findAny(), Optional::isPresent)
 			.orElseThrow();
+	}
+
+	private static List<ManualScheduler.Entry> lambdas(ManualScheduler scheduler) {
+		return scheduler.entries.stream().filter((entry) -> entry.task.toString().contains("$$Lambda")).toList();
 	}
 
 	private static ConditionFactory patiently() {
@@ -208,6 +277,8 @@ class RetryTests {
 			beans.registerBean("taskExecutor", SyncTaskExecutor.class);
 			beans.registerBean(LockFailureListener.class, () -> (failure) -> this.failures.incrementAndGet());
 			beans.registerBean(Loops.class);
+			beans.registerBean(SchedulingConfigurer.class,
+					() -> (registrar) -> this.tasksInCode.accept(registrar, beans.getBean(Work.class)));
 			beans.registerBean(Work.class, () -> new Work((name) -> {
 				this.runs.add(name);
 				this.body.accept(name);
@@ -320,10 +391,30 @@ class RetryTests {
 		@Scheduled(cron = Scheduled.CRON_DISABLED)
 		@ScheduledLock(name = "in-code")
 		void inCode() {
-			// Only the attempts to run it matter
+			this.body.accept("in-code");
 		}
 
-		@ScheduledLock(name = "billing", key = "#p0")
+		@Async
+		@Scheduled(cron = Scheduled.CRON_DISABLED)
+		@ScheduledLock(name = "async-in-code")
+		void asyncInCode() {
+			this.body.accept("async-in-code");
+		}
+
+		void first() {
+			this.body.accept("first");
+		}
+
+		void second() {
+			this.body.accept("second");
+		}
+
+		@ScheduledLock(name = "shipping", key = "#p0")
+		void ship(String tenant) {
+			this.body.accept(tenant);
+		}
+
+		@ScheduledLock(name = "billing", key = "#p0", retryCallingTask = true)
 		void bill(String tenant) {
 			this.body.accept(tenant);
 		}

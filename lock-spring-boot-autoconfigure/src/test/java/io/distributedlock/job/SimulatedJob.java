@@ -153,7 +153,7 @@ final class SimulatedJob implements AutoCloseable {
 			ScheduledTaskRegistrar registrar = new ScheduledTaskRegistrar();
 			registrar.setTaskScheduler(this.scheduler);
 			tasks.accept(registrar, job);
-			this.jobs.observe(registrar);
+			this.jobs.observe(registrar, () -> null);
 			registrar.afterPropertiesSet();
 			this.world.instances.add(this);
 			return this;

@@ -32,6 +32,7 @@ import reactor.core.publisher.Mono;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.task.SimpleAsyncTaskExecutor;
 import org.springframework.scheduling.TaskScheduler;
@@ -42,8 +43,10 @@ import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 import org.springframework.scheduling.config.CronTask;
+import org.springframework.scheduling.config.OneTimeTask;
 import org.springframework.scheduling.config.ScheduledTaskHolder;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import org.springframework.scheduling.config.Task;
 import org.springframework.scheduling.support.CronTrigger;
 import org.springframework.scheduling.support.ScheduledMethodRunnable;
 
@@ -108,6 +111,68 @@ class TasksInCodeTests {
 		assertThat(((ThreadPoolTaskScheduler) this.registrar.getScheduler()).getClock()).isSameAs(scheduler.getClock());
 	}
 
+	@ParameterizedTest
+	@ValueSource(ints = { 1, 2 })
+	void tasksWithTheSameCodeAreUntouchedOnOneThreadAndKeepTheirNamesOnSeveral(int threads) {
+		List<Runnable> received = new ArrayList<>();
+		ThreadPoolTaskScheduler scheduler = new RecordingScheduler(received);
+		scheduler.setPoolSize(threads);
+		start(scheduler, (tasks, billing) -> List.of("a", "b", "c")
+			.forEach((directory) -> tasks.addTriggerTask(new Cleanup(directory), DAILY)));
+		List<Runnable> registered = this.registrar.getTriggerTaskList().stream().map(Task::getRunnable).toList();
+		assertThat(received).map(Runnable::toString).isEqualTo(registered.stream().map(Runnable::toString).toList());
+		assertThat(received).filteredOn((task) -> !registered.contains(task))
+			.hasSize((threads == 1) ? 0 : 2)
+			.allMatch((task) -> ((ScheduledMethodRunnable) task).getMethod().getDeclaringClass() == Cleanup.class);
+	}
+
+	@Test
+	void tasksWithTheSameCodeKeepTheirDueTimesWhileAllAreLateForOneThread(CapturedOutput output) {
+		CompletableFuture<Void> allDue = new CompletableFuture<>();
+		TaskScheduler scheduler = scheduler("one thread");
+		start(scheduler, (tasks, billing) -> {
+			tasks.setScheduler(scheduler);
+			scheduler.schedule(allDue::join, Instant.EPOCH);
+			for (int i = 1; i <= 4; i++) {
+				Instant due = SIX.minusSeconds(i);
+				String tenant = "task" + i;
+				Runnable task = () -> billing.bill(tenant);
+				if (i == 4) {
+					tasks.addOneTimeTask(new OneTimeTask(task, Duration.ZERO));
+				}
+				else {
+					tasks.addTriggerTask(task, (context) -> (context.lastCompletion() != null) ? null : due);
+				}
+			}
+		});
+		allDue.complete(null);
+		awaitCalls(4);
+		assertThat(this.runs).containsExactlyInAnyOrder("task1 " + SIX.minusSeconds(1), "task2 " + SIX.minusSeconds(2),
+				"task3 " + SIX.minusSeconds(3), "task4 null");
+		assertThat(output).doesNotContain("WARN");
+	}
+
+	@Test
+	void listenerOnTheThreadOfATaskCallsByHandUnlessTheJobHasNoSchedule() {
+		for (int calls : List.of(2, 4)) {
+			start((beans) -> {
+				beans.registerBean(TaskScheduler.class, () -> scheduler("pool"));
+				beans.registerBean(Billing.class, () -> new Billing(this.runs));
+				beans.registerBean(Index.class, () -> new Index(this.runs));
+				beans.registerBean(SchedulingConfigurer.class,
+						() -> (tasks) -> tasks.addTriggerTask(() -> beans.publishEvent("changed"), DAILY));
+				beans.addApplicationListener(ApplicationListener.forPayload((event) -> {
+					if (event.equals("changed")) {
+						beans.getBean(Index.class).rebuild();
+						beans.getBean(Billing.class).bill("a");
+					}
+				}));
+			});
+			awaitCalls(calls);
+		}
+		assertThat(this.runs).containsExactly("index", "a " + SIX, "index");
+	}
+
 	@Test
 	void registrarGetsBackASchedulerThatCannotHaveAProxy() {
 		TaskScheduler scheduler = scheduler("thread for each task");
@@ -135,7 +200,7 @@ class TasksInCodeTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "pool", "thread for each task" })
+	@ValueSource(strings = { "one thread", "pool", "thread for each task" })
 	void eachTenantRunsOnceWithItsOwnTaskOrInALoop(String kind, CapturedOutput output) {
 		for (int calls : List.of(7, 14)) {
 			start(scheduler(kind), (tasks, billing) -> {
@@ -157,7 +222,7 @@ class TasksInCodeTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "pool", "thread for each task" })
+	@ValueSource(strings = { "one thread", "pool", "thread for each task" })
 	void tasksWithAnIntervalRunOnce(String kind, CapturedOutput output) {
 		for (int calls : List.of(2, 4)) {
 			TaskScheduler scheduler = scheduler(kind);
@@ -287,10 +352,10 @@ class TasksInCodeTests {
 	}
 
 	private static TaskScheduler scheduler(String kind) {
-		if (kind.equals("pool")) {
+		if (!kind.equals("thread for each task")) {
 			ThreadPoolTaskScheduler pool = new ThreadPoolTaskScheduler();
 			pool.setClock(JUST_BEFORE);
-			pool.setPoolSize(4);
+			pool.setPoolSize(kind.equals("pool") ? 4 : 1);
 			return pool;
 		}
 		SimpleAsyncTaskScheduler threads = new SimpleAsyncTaskScheduler();
@@ -333,6 +398,30 @@ class TasksInCodeTests {
 		public ScheduledFuture<?> schedule(Runnable task, Trigger trigger) {
 			this.received.add(task);
 			return null;
+		}
+
+	}
+
+	record Cleanup(String directory) implements Runnable {
+
+		@Override
+		public void run() {
+		}
+
+	}
+
+	static class Index {
+
+		private final List<String> runs;
+
+		Index(List<String> runs) {
+			this.runs = runs;
+		}
+
+		@Scheduled(cron = "0 0 18 * * *", zone = "UTC")
+		@ScheduledLock(name = "index")
+		void rebuild() {
+			this.runs.add("index");
 		}
 
 	}
