@@ -13,6 +13,11 @@ import org.springframework.util.Assert;
  */
 final class Throttle {
 
+	/**
+	 * A slow reply must not outlast its lease. The release cuts it to the period.
+	 */
+	private static final Duration MIN_LEASE = Duration.ofSeconds(2);
+
 	private Throttle() {
 	}
 
@@ -21,10 +26,11 @@ final class Throttle {
 		Assert.isTrue(spec.permits() != Integer.MAX_VALUE,
 				() -> "Lock '%s' is shared, so it would throttle nothing. Make it exclusive, or set its permits."
 					.formatted(LockException.printable(spec.key())));
+		Duration ttl = (period.compareTo(MIN_LEASE) > 0) ? period : MIN_LEASE;
 		LockSpec kept = spec.withMinHold(null)
-			.withMaxHold(period)
+			.withMaxHold(ttl)
 			.withMinHold(period)
-			.withTtl(period)
+			.withTtl(ttl)
 			.withRenew(false)
 			.withWaitTime(Duration.ZERO);
 		// The release only ends the lease in this JVM: the shortest hold keeps the lock
