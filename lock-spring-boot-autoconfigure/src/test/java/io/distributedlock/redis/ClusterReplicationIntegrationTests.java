@@ -3,8 +3,10 @@ package io.distributedlock.redis;
 import java.time.Duration;
 import java.util.List;
 
+import io.distributedlock.LockLease;
 import io.distributedlock.LockNotReplicatedException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.ReleaseMode;
 import io.distributedlock.testsupport.RedisClusterProcess;
@@ -82,6 +84,23 @@ class ClusterReplicationIntegrationTests {
 			replica.resume();
 		}
 		this.template.acquire(SPEC).close();
+	}
+
+	@Test
+	void lockTokenNeedsTheReplicasToo() {
+		LockSpec spec = SPEC.withKey("token");
+		RedisServerProcess replica = cluster.replicas()
+			.get(cluster.masters().indexOf(cluster.masterOf("{" + spec.key() + "}")));
+		try (LockLease lease = this.template.acquire(spec)) {
+			replica.pause();
+			assertThatExceptionOfType(LockStoreUnavailableException.class)
+				.isThrownBy(() -> lease.toLockToken(Duration.ofMinutes(10)));
+		}
+		finally {
+			replica.resume();
+		}
+		// The token that nobody got does not keep the lock
+		this.template.acquire(spec).close();
 	}
 
 	@Test

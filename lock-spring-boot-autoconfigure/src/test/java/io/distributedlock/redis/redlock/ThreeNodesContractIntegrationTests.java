@@ -1,10 +1,13 @@
 package io.distributedlock.redis.redlock;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 
+import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
+import io.distributedlock.LockToken;
 import io.distributedlock.contract.AbstractDeadlockContract;
 import io.distributedlock.contract.AbstractForeignContentContract;
 import io.distributedlock.contract.AbstractFormerKeysContract;
@@ -221,6 +224,33 @@ class ThreeNodesContractIntegrationTests {
 		@Override
 		protected LockStore createStore() {
 			return store();
+		}
+
+		@Test
+		void tokenMustFitIntoTheLongestTtlAndSurvivesTheLossOfANode() {
+			LockTemplate locks = RedlockServers.template(store());
+			LockSpec spec = LockSpec.of("quorum-token");
+			try (LockLease lease = locks.acquire(spec)) {
+				assertThatExceptionOfType(LockStoreException.class)
+					.isThrownBy(() -> lease.toLockToken(Duration.ofHours(1)))
+					.withMessageContaining("max-ttl");
+				List<RedisServerProcess> all = ThreeNodesContractIntegrationTests.this.nodes.all();
+				// A node that has not voted yet gets its vote back with a renewal
+				Awaitility.await()
+					.atMost(Duration.ofSeconds(30))
+					.until(() -> lease.extend(Duration.ofSeconds(20))
+							&& all.stream().allMatch((node) -> node.cli("GET", "lock:{quorum-token}") != null));
+				LockToken token = lease.toLockToken(Duration.ofMinutes(1));
+				assertThatExceptionOfType(LockStoreException.class)
+					.isThrownBy(() -> locks.extend(spec, token, Duration.ofHours(1)))
+					.withMessageContaining("max-ttl");
+				all.get(0).flushAll();
+				locks.execute(spec, token, (use) -> locks.release(spec, token));
+				locks.acquire(spec).close();
+			}
+			finally {
+				locks.stop();
+			}
 		}
 
 	}
