@@ -135,6 +135,10 @@ class AclContractIntegrationTests {
 	@Tag("full")
 	class Once extends AbstractOnceContract {
 
+		Once() {
+			DocumentedUser.create(AclContractIntegrationTests.this.redis);
+		}
+
 		@Override
 		protected LockStore createStore() {
 			return store();
