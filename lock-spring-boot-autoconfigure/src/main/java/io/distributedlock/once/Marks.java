@@ -3,12 +3,9 @@ package io.distributedlock.once;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -50,8 +47,6 @@ public final class Marks {
 	 * cost a caller much more than its wait time.
 	 */
 	private static final Duration PEEK_TIMEOUT = Duration.ofMillis(250);
-
-	private static final Executor AFTER_PAUSE = LockTimer.SHARED.after(TimeUnit.MILLISECONDS.toNanos(100));
 
 	/**
 	 * The marks of calls that have returned but still await their outcome, with the
@@ -165,8 +160,8 @@ public final class Marks {
 	 * @return a stage that does not fail
 	 */
 	CompletableFuture<Void> write(List<Mark> marks) {
-		long start = System.nanoTime();
-		return forAll(marks, (mark) -> write(mark, start)).exceptionally((failure) -> {
+		LockOperations locks = this.operations.get();
+		return forAll(marks, (mark) -> locks.throttleAsync(mark.spec(), mark.time())).exceptionally((failure) -> {
 			Mark first = marks.get(0);
 			this.warnings.warn(logger,
 					"%s has succeeded for lock '%s', but that could not be stored, so a duplicate may run: %s"
@@ -174,22 +169,6 @@ public final class Marks {
 								Futures.reason(failure)),
 					first.method());
 			return null;
-		});
-	}
-
-	/**
-	 * The call still has its lock, so duplicates stay out while it bridges an outage.
-	 */
-	private CompletableFuture<Boolean> write(Mark mark, long start) {
-		return this.operations.get().throttleAsync(mark.spec(), mark.time()).exceptionallyCompose((failure) -> {
-			Duration patience = Objects.requireNonNullElse(mark.lock().waitTime(), this.settings.obtain().waitTime());
-			// After its own time, a mark would have expired anyway
-			long limit = Math.min(patience.toNanos(), mark.time().toNanos());
-			return (Futures.unwrapAll(failure) instanceof LockStoreUnavailableException
-					&& System.nanoTime() - start < limit)
-							? CompletableFuture.completedFuture(mark)
-								.thenComposeAsync((same) -> write(same, start), AFTER_PAUSE)
-							: CompletableFuture.failedFuture(failure);
 		});
 	}
 

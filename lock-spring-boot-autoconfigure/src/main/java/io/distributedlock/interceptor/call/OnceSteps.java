@@ -102,7 +102,7 @@ final class OnceSteps extends LockInterceptor.Steps {
 
 	@Override
 	CompletionStage<?> endAsync(LockLeases leases, @Nullable Throwable failure) {
-		// The caller's stages must not run on the timer, which repeats a failed mark
+		// The caller's stages must not run on a thread of the store
 		return this.call.end(failure == null).thenComposeAsync((marked) -> leases.releaseAsync(), this.completions);
 	}
 
