@@ -218,6 +218,22 @@ public @interface DistributedLock {
 	boolean reentrant() default true;
 
 	/**
+	 * Whether the database refuses the transactions of a former holder. Once a later
+	 * holder has begun, such a transaction is rolled back with a
+	 * {@link LockLostException}, even after a pause or a failover that its holder has not
+	 * noticed. This needs JDBC or JPA on PostgreSQL, MySQL, MariaDB or H2, and the table
+	 * {@code distributed_lock_fence}.
+	 * <p>
+	 * The method must be {@code @Transactional}, or run at least one transaction, and its
+	 * caller must not be in one. Otherwise the call fails with an
+	 * {@link IllegalStateException}. The lock must be exclusive, and the method must
+	 * return neither a future nor a publisher.
+	 * @return whether to use the fence
+	 * @since 0.1.0
+	 */
+	boolean fenced() default false;
+
+	/**
 	 * What to do if another caller still holds the lock after {@link #waitTime()}. For a
 	 * store that cannot be reached, see {@link #onStoreFailure()}.
 	 * @return what to do on contention

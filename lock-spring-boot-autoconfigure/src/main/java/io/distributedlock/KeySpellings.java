@@ -70,10 +70,13 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 	 * Combine two specifications of one key.
 	 * @param first one specification
 	 * @param other another
-	 * @return the one with fewer permits, or else the first, with the former keys of both
+	 * @return the one with fewer permits, or else the first, with the former keys and the
+	 * fence of both
 	 */
 	public static LockSpec merge(LockSpec first, LockSpec other) {
-		return (PREFERENCE.compare(other, first) < 0) ? add(other, first.formerKeys()) : add(first, other.formerKeys());
+		LockSpec merged = (PREFERENCE.compare(other, first) < 0) ? add(other, first.formerKeys())
+				: add(first, other.formerKeys());
+		return (first.isFenced() != other.isFenced()) ? merged.withFenced(true) : merged;
 	}
 
 	/**

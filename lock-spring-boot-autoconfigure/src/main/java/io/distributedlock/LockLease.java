@@ -106,6 +106,7 @@ public interface LockLease extends AutoCloseable {
 	 * Separate this entry from the thread that acquired it. Any thread may then release
 	 * it. The thread that acquired it may end, and cannot enter the lock again through
 	 * this entry. Does nothing if this entry belongs to no thread.
+	 * @throws IllegalStateException if the lock is {@link LockSpec#isFenced() fenced}
 	 */
 	void detach();
 

@@ -518,6 +518,19 @@ public final class LockSpec {
 		return with((options) -> options.releaseAtStop = releaseAtStop);
 	}
 
+	/**
+	 * Set whether the database refuses the transactions of a former holder. The lock must
+	 * be exclusive, belong to a thread, and be acquired before its transactions begin.
+	 * Otherwise its acquisition fails with an {@link IllegalStateException}.
+	 * @param fenced whether to use the fence
+	 * @return a specification with that setting
+	 * @since 0.1.0
+	 * @see DistributedLock#fenced()
+	 */
+	public LockSpec withFenced(boolean fenced) {
+		return with((options) -> options.fenced = fenced);
+	}
+
 	private LockSpec with(Consumer<Options> change) {
 		Options changed = this.options.clone();
 		change.accept(changed);
@@ -713,6 +726,15 @@ public final class LockSpec {
 		return this.options.releaseAtStop;
 	}
 
+	/**
+	 * Return whether the database refuses the transactions of a former holder.
+	 * @return whether the lock is fenced
+	 * @since 0.1.0
+	 */
+	public boolean isFenced() {
+		return this.options.fenced;
+	}
+
 	@Override
 	public boolean equals(@Nullable Object other) {
 		return other instanceof LockSpec that && this.key.equals(that.key) && this.options.equals(that.options);
@@ -765,6 +787,8 @@ public final class LockSpec {
 
 		private boolean releaseAtStop;
 
+		private boolean fenced;
+
 		private boolean takesWholeKeys;
 
 		/**
@@ -806,8 +830,8 @@ public final class LockSpec {
 		 */
 		private List<@Nullable Object> values() {
 			return Arrays.asList(this.name, this.ttl, this.waitTime, this.renew, this.maxHold, this.minHold, this.fair,
-					this.reentrant, this.onLost, this.permits, this.maxWaiters, this.releaseAtStop, this.prefix,
-					this.takesWholeKeys);
+					this.reentrant, this.onLost, this.permits, this.maxWaiters, this.releaseAtStop, this.fenced,
+					this.prefix, this.takesWholeKeys);
 		}
 
 		@Override
@@ -826,7 +850,7 @@ public final class LockSpec {
 				.formatted(values().toArray())
 					+ ((this.permits == Integer.MAX_VALUE) ? "shared" : "permits=" + this.permits)
 					+ ((this.maxWaiters != null) ? ", maxWaiters=" + this.maxWaiters : "")
-					+ (this.releaseAtStop ? ", releaseAtStop" : "");
+					+ (this.releaseAtStop ? ", releaseAtStop" : "") + (this.fenced ? ", fenced" : "");
 		}
 
 	}

@@ -34,6 +34,8 @@ public final class LockedSection {
 
 	private @Nullable Object result;
 
+	private @Nullable Runnable resultCheck;
+
 	private LockedSection(Origin origin, @Nullable MethodInvocation invocation, boolean outermost, boolean several) {
 		this.origin = origin;
 		this.invocation = invocation;
@@ -122,8 +124,25 @@ public final class LockedSection {
 		return this.result;
 	}
 
+	/**
+	 * Record that the locked code has returned. The caller must release the locks even if
+	 * this fails.
+	 * @param result what the code has returned
+	 * @throws RuntimeException if the call must fail after all
+	 */
 	public void setResult(@Nullable Object result) {
 		this.result = result;
+		if (this.resultCheck != null) {
+			this.resultCheck.run();
+		}
+	}
+
+	/**
+	 * Set what to check when the locked code has returned.
+	 * @param check throws an exception for the caller
+	 */
+	public void setResultCheck(Runnable check) {
+		this.resultCheck = check;
 	}
 
 	/**

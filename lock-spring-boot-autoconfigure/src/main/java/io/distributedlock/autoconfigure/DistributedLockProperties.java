@@ -1,7 +1,9 @@
 package io.distributedlock.autoconfigure;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 
 import io.distributedlock.engine.ReleaseMode;
@@ -21,6 +23,8 @@ import org.springframework.core.Ordered;
 @ConfigurationProperties("distributed-lock")
 public class DistributedLockProperties {
 
+	static final String KEY_PREFIX = "lock:";
+
 	/**
 	 * Whether to lock at all. If not, annotated methods run without a lock.
 	 */
@@ -35,7 +39,7 @@ public class DistributedLockProperties {
 	 * Prefix of all keys in Redis. Must not contain braces, white space or control
 	 * characters.
 	 */
-	private String keyPrefix = "lock:";
+	private String keyPrefix = KEY_PREFIX;
 
 	/**
 	 * How long the store keeps a lock if it is neither renewed nor released. At least 100
@@ -140,6 +144,8 @@ public class DistributedLockProperties {
 	private final RedlockProperties redlock = new RedlockProperties();
 
 	private final Transaction transaction = new Transaction();
+
+	private final Fence fence = new Fence();
 
 	private final Cache cache = new Cache();
 
@@ -313,6 +319,10 @@ public class DistributedLockProperties {
 		return this.transaction;
 	}
 
+	public Fence getFence() {
+		return this.fence;
+	}
+
 	public Cache getCache() {
 		return this.cache;
 	}
@@ -369,6 +379,89 @@ public class DistributedLockProperties {
 		 * Refuse the lock with an exception.
 		 */
 		FAIL
+
+	}
+
+	/**
+	 * Where to create a missing table.
+	 */
+	public enum InitializeSchema {
+
+		/**
+		 * In an H2 database in memory.
+		 */
+		EMBEDDED,
+
+		/**
+		 * In any database.
+		 */
+		ALWAYS,
+
+		/**
+		 * Nowhere.
+		 */
+		NEVER
+
+	}
+
+	/**
+	 * Properties for fenced locks.
+	 */
+	public static class Fence {
+
+		/**
+		 * Where the first fenced lock creates the table of the fences if it is missing.
+		 */
+		private InitializeSchema initializeSchema = InitializeSchema.EMBEDDED;
+
+		/**
+		 * Names of the transaction managers whose commits are checked. If empty, all are.
+		 */
+		private List<String> transactionManagers = new ArrayList<>();
+
+		/**
+		 * How long a holder may stall between the check of its fence and its commit
+		 * before PostgreSQL or MariaDB ends its session. Its successor waits twice as
+		 * long at most. Whole seconds, from 1 s to 1 h.
+		 */
+		private Duration timeout = Duration.ofSeconds(5);
+
+		/**
+		 * How long the row of an unused lock is kept at least. At least 1 minute.
+		 */
+		private Duration retention = Duration.ofDays(1);
+
+		public InitializeSchema getInitializeSchema() {
+			return this.initializeSchema;
+		}
+
+		public void setInitializeSchema(InitializeSchema initializeSchema) {
+			this.initializeSchema = initializeSchema;
+		}
+
+		public List<String> getTransactionManagers() {
+			return this.transactionManagers;
+		}
+
+		public void setTransactionManagers(List<String> transactionManagers) {
+			this.transactionManagers = transactionManagers;
+		}
+
+		public Duration getTimeout() {
+			return this.timeout;
+		}
+
+		public void setTimeout(Duration timeout) {
+			this.timeout = timeout;
+		}
+
+		public Duration getRetention() {
+			return this.retention;
+		}
+
+		public void setRetention(Duration retention) {
+			this.retention = retention;
+		}
 
 	}
 

@@ -1,5 +1,10 @@
 package io.distributedlock.autoconfigure;
 
+import java.time.Duration;
+import java.util.List;
+
+import io.distributedlock.autoconfigure.DistributedLockProperties.Fence;
+import io.distributedlock.autoconfigure.DistributedLockProperties.InitializeSchema;
 import io.distributedlock.autoconfigure.DistributedLockProperties.StaleReads;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.transaction.OwnTransactions;
@@ -7,15 +12,17 @@ import io.distributedlock.transaction.ReactiveTransactionScopes;
 import io.distributedlock.transaction.StaleReadSettings;
 import io.distributedlock.transaction.ThreadTransactions;
 import io.distributedlock.transaction.TransactionPostProcessor;
+import io.distributedlock.transaction.fence.FenceSettings;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 import org.springframework.aop.support.DefaultPointcutAdvisor;
-import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
@@ -45,13 +52,29 @@ class LockTransactionConfiguration {
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static ThreadTransactions distributedLockThreadTransactions(OwnTransactions ownTransactions,
-			Environment environment, BeanFactory beans) {
+			Environment environment, ListableBeanFactory beans) {
 		DistributedLockProperties.Transaction properties = properties(environment);
 		@SuppressWarnings("deprecation")
 		boolean ownPersistenceContext = properties.isOwnPersistenceContext();
-		return new ThreadTransactions(ownTransactions, new StaleReadSettings(properties.isReloadEntities(),
-				properties.isLostUpdateGuard(), properties.getStaleReads() == StaleReads.FAIL, ownPersistenceContext),
+		ThreadTransactions transactions = new ThreadTransactions(ownTransactions,
+				new StaleReadSettings(properties.isReloadEntities(), properties.isLostUpdateGuard(),
+						properties.getStaleReads() == StaleReads.FAIL, ownPersistenceContext),
 				beans);
+		transactions.allowFences(fenceSettings(environment), beans);
+		return transactions;
+	}
+
+	private static FenceSettings fenceSettings(Environment environment) {
+		Binder binder = PropertyValues.binder(environment);
+		Fence fence = binder.bindOrCreate("distributed-lock.fence", Fence.class);
+		Duration timeout = fence.getTimeout();
+		PropertyCheck.isTrue(timeout.toNanosPart() == 0 && timeout.toSeconds() >= 1 && timeout.toSeconds() <= 3600,
+				"fence.timeout", timeout, "It must be whole seconds, from 1s to 1h.");
+		PropertyCheck.duration("fence.retention", fence.getRetention(), Duration.ofMinutes(1));
+		return new FenceSettings(
+				binder.bind("distributed-lock.key-prefix", String.class).orElse(DistributedLockProperties.KEY_PREFIX),
+				List.copyOf(fence.getTransactionManagers()), fence.getInitializeSchema() == InitializeSchema.EMBEDDED,
+				fence.getInitializeSchema() == InitializeSchema.ALWAYS, timeout, fence.getRetention());
 	}
 
 	@Bean

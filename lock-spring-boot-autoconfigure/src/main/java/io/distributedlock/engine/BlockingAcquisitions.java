@@ -47,6 +47,9 @@ final class BlockingAcquisitions {
 		if (section == null) {
 			return LockedSection.of(Origin.LEASE).<@Nullable LockLease>acquire(() -> acquire(spec, required));
 		}
+		if (spec.isFenced()) {
+			Fencing.check(spec, false);
+		}
 		if (this.threadLeases.holdsInPart(spec)) {
 			LockSpec timed = spec.withWaitTime(Objects.requireNonNullElse(spec.waitTime(), this.settings.waitTime()));
 			return KeySpellings.acquireSeparately(timed, (part) -> acquire(part, required));
@@ -69,7 +72,7 @@ final class BlockingAcquisitions {
 		if (lease != null) {
 			record(lease, section, executorTask);
 			if (!section.hasSeveralLocks()) {
-				beginLockedCode(List.of(spec), List.of(lease), acquired);
+				beginLockedCode(List.of(spec), List.of(lease), acquired, spec.isFenced());
 			}
 		}
 		return lease;
@@ -88,7 +91,7 @@ final class BlockingAcquisitions {
 		boolean anyNew = specs.stream()
 			.anyMatch((spec) -> this.threadLeases.find(spec.key()) == null || this.threadLeases.holdsInPart(spec));
 		LockLeases leases = section.withSeveralLocks().acquire(inOrder);
-		beginLockedCode(specs, leases.asList(), anyNew);
+		beginLockedCode(specs, leases.asList(), anyNew, specs.stream().anyMatch(LockSpec::isFenced));
 		return leases;
 	}
 
@@ -102,7 +105,7 @@ final class BlockingAcquisitions {
 		}
 		this.lifecycle.transactionHooks().beforeAcquire(spec);
 		LeaseHandle lease = tokens.begin(spec, token);
-		beginLockedCode(List.of(spec), List.of(lease), true);
+		beginLockedCode(List.of(spec), List.of(lease), true, spec.isFenced());
 		return lease;
 	}
 
@@ -138,16 +141,20 @@ final class BlockingAcquisitions {
 		}
 	}
 
-	private void beginLockedCode(Collection<LockSpec> specs, List<LockLease> leases, boolean acquired) {
+	private void beginLockedCode(Collection<LockSpec> specs, List<LockLease> leases, boolean acquired, boolean fenced) {
 		TransactionHooks hooks = this.lifecycle.transactionHooks();
 		try {
+			if (fenced) {
+				// First, as the other hooks may read entities
+				Fencing.begin(specs, leases, hooks);
+			}
 			if (acquired) {
 				hooks.afterAcquire(specs);
 			}
 			Runnable end = hooks.beginLockedCode(specs, acquired);
 			for (int i = 0; end != null && i < leases.size(); i++) {
 				if (KeySpellings.ofCurrentKey(leases.get(i)) instanceof LeaseHandle entry) {
-					entry.setEndOfLockedCode(end);
+					entry.addEndOfLockedCode(end);
 				}
 			}
 		}

@@ -7,6 +7,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import java.util.function.Consumer;
 
+import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockToken;
@@ -44,6 +45,8 @@ final class LeaseHandle extends ThreadBoundLease {
 	private volatile int state;
 
 	private volatile boolean reacting;
+
+	private volatile boolean fenced;
 
 	private volatile @Nullable HoldInterrupt interrupt;
 
@@ -256,11 +259,21 @@ final class LeaseHandle extends ThreadBoundLease {
 
 	@Override
 	public LockToken toLockToken(Duration ttl, @Nullable String label) {
+		if (this.fenced) {
+			// The transaction of the thread would commit without a check
+			throw new IllegalStateException(
+					("Lock '%s' is fenced, so it cannot become a lock token. Acquire it without "
+							+ "'fenced', and set that where you use the token.")
+						.formatted(LockException.printable(key())));
+		}
 		return this.leases.toLockToken(this, ttl, label);
 	}
 
 	@Override
 	public void detach() {
+		if (this.fenced && !isReleased()) {
+			throw Fencing.needsThread(key());
+		}
 		if (reclaim(STATE.getAndUpdate(this, (current) -> (current != RELEASED) ? DETACHED : RELEASED)) == ATTACHED) {
 			leaveThread();
 			this.leases.detach(this.lease);
@@ -323,10 +336,18 @@ final class LeaseHandle extends ThreadBoundLease {
 	}
 
 	/**
-	 * Set an action to run when this entry is released or detached.
+	 * Add an action to run when this entry is released or detached.
 	 */
-	void setEndOfLockedCode(Runnable action) {
-		this.endOfLockedCode = action;
+	void addEndOfLockedCode(Runnable action) {
+		Runnable earlier = this.endOfLockedCode;
+		this.endOfLockedCode = (earlier != null) ? () -> {
+			earlier.run();
+			action.run();
+		} : action;
+	}
+
+	void markFenced() {
+		this.fenced = true;
 	}
 
 	private void leaveThread() {

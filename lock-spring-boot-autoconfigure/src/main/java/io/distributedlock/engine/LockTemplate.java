@@ -18,6 +18,7 @@ import io.distributedlock.LockHolder;
 import io.distributedlock.LockInfo;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
+import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockThreads;
@@ -183,7 +184,11 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		try {
 			return Optional.ofNullable(this.blocking.acquire(spec.asOptional(), false));
 		}
-		catch (LockDeadlockException | ConnectionPoolStallException ex) {
+		catch (LockNotAcquiredException ex) {
+			if (!(ex instanceof LockDeadlockException || ex instanceof ConnectionPoolStallException
+					|| spec.isFenced())) {
+				throw ex;
+			}
 			return Optional.empty();
 		}
 	}
@@ -214,6 +219,9 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	private <T> void beginToWait(LockSpec spec, WaitingFuture<T> future) {
 		try {
+			if (spec.isFenced()) {
+				throw Fencing.needsThread(spec.key());
+			}
 			LockEngine running = this.lifecycle.engine(spec);
 			if (!future.isDone()) {
 				running.waits().awaitAsync(spec, future);
@@ -265,6 +273,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	private List<LockSpec> prepare(Collection<LockSpec> specs, boolean async) {
 		LockLeases.checkSize(specs.size());
+		specs.stream().filter(LockSpec::isFenced).forEach((spec) -> Fencing.check(spec, async));
 		HeapLimits.OF_JVM.checkKeys(specs, async, this.listeners);
 		Duration waitTime = this.settings.waitTime();
 		return specs.stream().map((spec) -> (spec.waitTime() != null) ? spec : spec.withWaitTime(waitTime)).toList();

@@ -9,6 +9,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockedSection.Origin;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,6 +72,17 @@ final class ThreadLeases {
 	 */
 	private static boolean isGone(HeldLease lease) {
 		return !lease.isEntered() || !lease.isAttached() || (lease.isLeftBehind() && lease.hasEnded());
+	}
+
+	/**
+	 * Return whether the transactions of the current thread run under one of its leases,
+	 * held or lost.
+	 */
+	static boolean coversTransactions(HeldLease lease) {
+		if (!isGone(lease) && lease.origin() != Origin.SCOPED) {
+			ThreadTasks.noticeExecutorTask();
+		}
+		return !isGone(lease) && !lease.isLeftBehind();
 	}
 
 	/**

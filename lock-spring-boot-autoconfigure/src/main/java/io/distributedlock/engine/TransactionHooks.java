@@ -1,8 +1,11 @@
 package io.distributedlock.engine;
 
 import java.util.Collection;
+import java.util.function.BooleanSupplier;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import org.jspecify.annotations.Nullable;
 
@@ -62,6 +65,23 @@ public interface TransactionHooks {
 	@InternalApi
 	default @Nullable Runnable beginLockedCode(Collection<LockSpec> specs, boolean acquired) {
 		return null;
+	}
+
+	/**
+	 * Called first when the current thread has acquired or entered a
+	 * {@link LockSpec#isFenced() fenced} lock.
+	 * @param lease the lease
+	 * @param applies tells on this thread whether its transactions still run under the
+	 * lease, held or lost
+	 * @return an action as for {@link #beginLockedCode}, or null
+	 * @throws RuntimeException if the caller must not proceed. The locks are released
+	 * @hidden
+	 */
+	@InternalApi
+	default @Nullable Runnable fence(LockLease lease, BooleanSupplier applies) {
+		throw new IllegalStateException(("Lock '%s' is fenced, but its LockOperations know no transactions. "
+				+ "Use a LockOperations bean in an application with JDBC or JPA, or remove 'fenced'.")
+			.formatted(LockException.printable(lease.key())));
 	}
 
 	/**

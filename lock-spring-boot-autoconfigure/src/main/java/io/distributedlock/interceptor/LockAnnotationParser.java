@@ -96,6 +96,11 @@ final class LockAnnotationParser {
 		}
 		List<LockDefinition> enabled = definitions.stream().filter(LockDefinition::enabled).toList();
 		checkOnceFor(enabled, reader);
+		if (enabled.stream().anyMatch((definition) -> definition.spec().isFenced()) && enabled.stream()
+			.allMatch((definition) -> definition.onStoreFailure() == OnStoreFailure.PROCEED_UNLOCKED)) {
+			throw reader.invalid("It is fenced, but with PROCEED_UNLOCKED it would commit without its lock and fence.",
+					"Set onStoreFailure to THROW or SKIP, or remove fenced.", null);
+		}
 		return new LockedMethod(enabled, leaseParameter, ResultReader.read(method, reader), null);
 	}
 
@@ -164,6 +169,9 @@ final class LockAnnotationParser {
 		LockSpec spec = spec(named, annotation, override, reader);
 		OnContention onContention = LockOverride.choose(override.onContention(), annotation.onContention());
 		OnStoreFailure onStoreFailure = LockOverride.choose(override.onStoreFailure(), annotation.onStoreFailure());
+		if (spec.isFenced()) {
+			checkFenced(spec, result, reader);
+		}
 		if (onContention == OnContention.SKIP) {
 			ResultReader.checkSkippable("onContention", result, method, reader);
 		}
@@ -217,6 +225,18 @@ final class LockAnnotationParser {
 		return new OnceFor(method.implementingClass(), method.method().getName(), spec.name(), time);
 	}
 
+	private static void checkFenced(LockSpec spec, LockedResult result, AttributeReader reader) {
+		if (spec.permits() > 1) {
+			throw reader.invalid("It is fenced, but several callers may hold its lock, and a fence admits only one.",
+					"Remove fenced here. The writers of a shared lock can have it.", null);
+		}
+		if (result.kind() != LockedResult.Kind.VALUE) {
+			throw reader.invalid(
+					"It is fenced, but the method is asynchronous, and a fence covers only the transactions of one thread.",
+					"Move the lock and the transaction to a blocking method, and call that from this one.", null);
+		}
+	}
+
 	private @Nullable Job job(MergedAnnotation<DistributedLock> annotation, TargetMethod target,
 			AttributeReader reader) {
 		Method method = target.method();
@@ -264,6 +284,7 @@ final class LockAnnotationParser {
 			.withMinHold(minHold)
 			.withFair(LockOverride.choose(override.fair(), annotation.fair()))
 			.withReentrant(annotation.reentrant())
+			.withFenced(annotation.fenced())
 			.withOnLost(LockOverride.choose(override.onLost(), annotation.onLost()));
 	}
 

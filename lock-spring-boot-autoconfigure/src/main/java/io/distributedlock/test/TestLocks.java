@@ -21,11 +21,13 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.engine.LockActivity.Hold;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.engine.TransactionHooks;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.TokenOwner;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.util.Assert;
 
@@ -75,6 +77,7 @@ public final class TestLocks implements AutoCloseable {
 	public static TestLocks create() {
 		TestLockStore store = new TestLockStore();
 		LockTemplate operations = new LockTemplate(store, LockSettings.defaults());
+		operations.setTransactionHooks(new WithoutDatabase());
 		operations.start();
 		return new TestLocks(store, operations);
 	}
@@ -319,6 +322,27 @@ public final class TestLocks implements AutoCloseable {
 			LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2));
 		}
 		return true;
+	}
+
+	/**
+	 * A test without Spring has no transactions, so its fenced locks are plain ones.
+	 */
+	private static final class WithoutDatabase implements TransactionHooks {
+
+		@Override
+		public void beforeAcquire(LockSpec spec) {
+		}
+
+		@Override
+		public @Nullable Runnable fence(LockLease lease, BooleanSupplier applies) {
+			return null;
+		}
+
+		@Override
+		public boolean postponeRelease(Runnable release) {
+			return false;
+		}
+
 	}
 
 }

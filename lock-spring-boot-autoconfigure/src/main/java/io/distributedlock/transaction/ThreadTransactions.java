@@ -1,6 +1,7 @@
 package io.distributedlock.transaction;
 
 import java.util.Collection;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.ConnectionPoolStallException;
@@ -18,12 +19,14 @@ import io.distributedlock.once.OnceCall;
 import io.distributedlock.pool.ConnectionPool;
 import io.distributedlock.pool.HeldConnection;
 import io.distributedlock.pool.ThreadConnections;
+import io.distributedlock.transaction.fence.FenceSettings;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.support.StaticListableBeanFactory;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -73,6 +76,8 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	private final @Nullable PersistenceContexts contexts;
 
+	private ThreadFences fences = new ThreadFences(null, new StaticListableBeanFactory());
+
 	/**
 	 * Create an instance.
 	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
@@ -99,6 +104,19 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 		this.ownPersistenceContext = settings.ownPersistenceContext();
 		this.contexts = JPA_PRESENT ? new PersistenceContexts(settings, reports, beans) : null;
 		this.staleReads = new StaleReadCheck(reports, this.contexts);
+	}
+
+	/**
+	 * Allow fenced locks. Must be called before this object is used.
+	 * @param settings the settings of the fences
+	 * @param beans has the transaction managers
+	 */
+	public void allowFences(FenceSettings settings, ListableBeanFactory beans) {
+		this.fences = new ThreadFences(settings, beans);
+	}
+
+	ThreadFences fences() {
+		return this.fences;
 	}
 
 	/**
@@ -150,6 +168,10 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	@Override
 	public void beforeAcquire(LockSpec spec) {
+		if (spec.isFenced()) {
+			// Refuses the call before it waits
+			this.fences.forLock(spec.key());
+		}
 		if (TransactionSynchronizationManager.getResourceMap().isEmpty()) {
 			// Only a connection or session of the thread can hold old data
 			return;
@@ -161,6 +183,11 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 		if (!transactional || !TransactionLocks.current().isInIndependentCall()) {
 			this.staleReads.check(spec, invocation(), transactional);
 		}
+	}
+
+	@Override
+	public @Nullable Runnable fence(LockLease lease, BooleanSupplier applies) {
+		return this.fences.forLock(lease.key()).announce(lease, applies);
 	}
 
 	@Override

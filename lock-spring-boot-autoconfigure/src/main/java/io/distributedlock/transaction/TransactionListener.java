@@ -1,5 +1,6 @@
 package io.distributedlock.transaction;
 
+import io.distributedlock.transaction.fence.Fences;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.TransactionExecution;
@@ -15,8 +16,9 @@ import org.springframework.transaction.TransactionStatus;
  * keep the locks for good.
  *
  * @param manager the transaction manager
+ * @param fences checks fenced locks before each commit
  */
-record TransactionListener(Object manager) implements TransactionExecutionListener {
+record TransactionListener(Object manager, ThreadFences fences) implements TransactionExecutionListener {
 
 	/**
 	 * The watch of the innermost method with {@code onceFor} that runs on this thread.
@@ -33,6 +35,18 @@ record TransactionListener(Object manager) implements TransactionExecutionListen
 			// A reactive transaction may begin on a thread that has a blocking one
 			boolean ofThread = transaction instanceof TransactionStatus && transaction.isNewTransaction();
 			TransactionLocks.current(this.manager, ofThread ? transaction : null);
+			Fences used = this.fences.ifUsed();
+			if (used != null && ofThread) {
+				used.afterBegin(this.manager);
+			}
+		}
+	}
+
+	@Override
+	public void beforeCommit(TransactionExecution transaction) {
+		Fences used = this.fences.ifUsed();
+		if (used != null && transaction instanceof TransactionStatus status && status.isNewTransaction()) {
+			used.beforeCommit(this.manager, status, TransactionLocks.suspendedResources().isEmpty());
 		}
 	}
 

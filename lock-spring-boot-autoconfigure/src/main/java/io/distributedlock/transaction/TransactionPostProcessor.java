@@ -89,7 +89,7 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 			template.setTransactionHooks(this.transactions);
 		}
 		if (bean instanceof ConfigurableTransactionManager transactionManager) {
-			putFirst(transactionManager, new TransactionListener(transactionManager));
+			putFirst(transactionManager, new TransactionListener(transactionManager, this.transactions.fences()));
 			if (this.guard != null) {
 				addListener(transactionManager, this.guard);
 			}

@@ -26,7 +26,7 @@ class LockAttributesTests {
 	/**
 	 * The attributes that the configuration cannot change.
 	 */
-	private static final Set<String> ONLY_IN_CODE = Set.of("name", "key", "fallback", "mode", "reentrant");
+	private static final Set<String> ONLY_IN_CODE = Set.of("name", "key", "fallback", "mode", "reentrant", "fenced");
 
 	static Stream<String> attributes() {
 		return Arrays.stream(DistributedLock.class.getDeclaredMethods()).map(Method::getName);

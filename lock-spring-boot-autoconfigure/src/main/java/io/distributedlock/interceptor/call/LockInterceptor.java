@@ -157,12 +157,12 @@ public final class LockInterceptor implements MethodInterceptor {
 		Object result;
 		try {
 			result = proceed(invocation, call.method(), leases);
+			section.setResult(result);
 		}
 		catch (Throwable ex) {
 			steps.end(leases, null, ex);
 			throw ex;
 		}
-		section.setResult(result);
 		boolean future = call.method().result().isFuture();
 		if (future && result instanceof CompletionStage<?> stage && !isDone(stage)) {
 			steps.leaveThread();

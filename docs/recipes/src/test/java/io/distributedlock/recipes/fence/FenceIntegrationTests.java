@@ -1,0 +1,269 @@
+package io.distributedlock.recipes.fence;
+
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+import io.distributedlock.LockLease;
+import io.distributedlock.LockLostException;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockSpec;
+import io.distributedlock.recipes.database.DatabaseServer;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestInstance.Lifecycle;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+import org.springframework.dao.DataAccessException;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.annotation.Isolation;
+import org.springframework.transaction.support.TransactionTemplate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+/**
+ * The contract of the fence, on H2. Subclasses run it on other databases.
+ */
+@TestInstance(Lifecycle.PER_CLASS)
+@Timeout(120)
+class FenceIntegrationTests {
+
+	static final LockSpec WALLET = LockSpec.of("wallet", 1).withFenced(true);
+
+	private final ExecutorService threads = Executors.newCachedThreadPool();
+
+	private @Nullable DatabaseServer server;
+
+	private JdbcTemplate sql;
+
+	/**
+	 * Has one connection, so a fence that needed two would stall.
+	 */
+	Instance jdbc;
+
+	private Instance jpa;
+
+	@Nullable DatabaseServer startDatabase(Path directory) throws Exception {
+		return null;
+	}
+
+	@BeforeAll
+	void start(@TempDir Path directory) throws Exception {
+		this.server = startDatabase(directory);
+		String url = (this.server != null) ? this.server.url() : "jdbc:h2:mem:fence;DB_CLOSE_DELAY=-1;LOCK_TIMEOUT=500";
+		this.sql = new JdbcTemplate(new DriverManagerDataSource(url));
+		this.sql.execute("create table Wallet (id bigint primary key, cents bigint not null)");
+		this.sql.execute("insert into Wallet values (1, 0)");
+		this.jdbc = new Instance(url, false, 1);
+		this.jpa = new Instance(url, true, 2);
+		this.jdbc.wallets().deposit(1, 0);
+	}
+
+	@AfterAll
+	void stop() throws Exception {
+		this.threads.shutdownNow();
+		Stream.of(this.jdbc, this.jpa).filter((each) -> each != null).forEach(Instance::close);
+		if (this.server != null) {
+			this.server.stop();
+		}
+	}
+
+	@BeforeEach
+	void reset() {
+		this.sql.update("update Wallet set cents = 0");
+		this.sql.update("delete from distributed_lock_fence");
+		this.jdbc.reset();
+		this.jpa.reset();
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void formerHolderCannotCommitBetweenTheReadAndTheWriteOfItsSuccessor(boolean formerHasJpa) {
+		Instance former = formerHasJpa ? this.jpa : this.jdbc;
+		Instance successor = formerHasJpa ? this.jdbc : this.jpa;
+		CompletableFuture<Boolean> hasRead = new CompletableFuture<>();
+		CompletableFuture<Boolean> overtaken = new CompletableFuture<>();
+		former.afterRead = (balance) -> {
+			hasRead.complete(true);
+			overtaken.join();
+		};
+		CompletableFuture<Void> first = run(() -> former.wallets().deposit(1, 100));
+		CompletableFuture.anyOf(hasRead, first).join();
+		successor.afterRead = (balance) -> {
+			overtaken.complete(true);
+			assertThat(catchThrowable(first::join)).hasCauseInstanceOf(LockLostException.class);
+		};
+		successor.wallets().deposit(1, 1);
+		assertThat(balance()).isOne();
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "false, READ_COMMITTED", "false, REPEATABLE_READ", "false, SERIALIZABLE", "true, READ_COMMITTED",
+			"true, REPEATABLE_READ", "true, SERIALIZABLE" })
+	void snapshotHidesNoSuccessor(boolean formerHasJpa, Isolation isolation) {
+		Instance former = formerHasJpa ? this.jpa : this.jdbc;
+		Instance successor = formerHasJpa ? this.jdbc : this.jpa;
+		TransactionTemplate transaction = former.transaction();
+		transaction.setIsolationLevel(isolation.value());
+		try (LockLease lease = former.locks().acquire(WALLET)) {
+			transaction.executeWithoutResult((status) -> former.balances.write(1, former.balances.read(1) + 1));
+			assertThatExceptionOfType(LockLostException.class)
+				.isThrownBy(() -> transaction.executeWithoutResult((status) -> {
+					former.balances.write(1, former.balances.read(1) + 100);
+					pass(successor, WALLET);
+				}));
+		}
+		assertThat(balance()).isOne();
+	}
+
+	@Test
+	void innerTransactionIsCheckedAndBlocksNoOuterOne() {
+		TransactionTemplate inner = this.jpa.transaction();
+		inner.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+		this.jpa.afterRead = (balance) -> inner.executeWithoutResult((status) -> this.jpa.balances.read(1));
+		this.jpa.wallets().deposit(1, 1);
+		this.jpa.afterRead = (balance) -> {
+			pass(this.jdbc, WALLET);
+			assertThatExceptionOfType(LockLostException.class)
+				.isThrownBy(() -> inner.executeWithoutResult((status) -> this.jpa.balances.write(1, 100)));
+		};
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.jpa.wallets().deposit(1, 10));
+		assertThat(balance()).isOne();
+	}
+
+	@Test
+	void readOnlyTransactionWorksButCommitsNoWriteOfAFormerHolder() {
+		TransactionTemplate readOnly = this.jdbc.transaction();
+		readOnly.setReadOnly(true);
+		try (LockLease lease = this.jdbc.locks().acquire(WALLET)) {
+			assertThat(readOnly.<Long>execute((status) -> this.jdbc.balances.read(1))).isZero();
+			pass(this.jpa, WALLET);
+			// Only some drivers refuse the write
+			assertThat(
+					catchThrowable(() -> readOnly.executeWithoutResult((status) -> this.jdbc.balances.write(1, 100))))
+				.isInstanceOfAny(LockLostException.class, DataAccessException.class);
+		}
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void missingRowRefusesTheCommit() {
+		this.jdbc.afterRead = (balance) -> this.sql.update("delete from distributed_lock_fence");
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.jdbc.wallets().deposit(1, 100));
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void keysThatDifferInCaseOrAtTheirEndHaveTheirOwnRows() {
+		String start = "k".repeat(LockSpec.MAX_KEY_LENGTH - 2);
+		try (LockLease lease = this.jdbc.locks().acquire(WALLET.withKey(start + "a"))) {
+			Stream.of("A", "a ", "ä").forEach((end) -> pass(this.jpa, WALLET.withKey(start + end)));
+			this.jdbc.transaction().executeWithoutResult((status) -> this.jdbc.balances.write(1, 1));
+		}
+		assertThat(balance()).isOne();
+	}
+
+	@Test
+	void newKeysRemoveUnusedRows() {
+		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
+				IntStream.range(0, 100).mapToObj((i) -> new Object[] { "old" + i }).toList());
+		IntStream.range(0, 33).forEach((i) -> pass(this.jdbc, WALLET.withKey(i)));
+		assertThat(this.sql.queryForObject("select count(*) from distributed_lock_fence", Integer.class)).isEqualTo(33);
+	}
+
+	@Test
+	void commitKeepsTheRowOfALongHolder() {
+		this.jdbc.afterRead = (balance) -> this.sql.update("update distributed_lock_fence set used_at = 1");
+		this.jdbc.wallets().deposit(1, 1);
+		assertThat(this.sql.queryForObject("select used_at from distributed_lock_fence", Long.class)).isGreaterThan(1);
+	}
+
+	@Test
+	void holderThatStallsAfterItsCheckDelaysItsSuccessorForALimitedTime() {
+		CompletableFuture<Boolean> checked = new CompletableFuture<>();
+		CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+		this.jdbc.afterCheck = () -> {
+			checked.complete(true);
+			resumed.join();
+		};
+		CompletableFuture<Void> first = run(() -> this.jdbc.wallets().deposit(1, 100));
+		CompletableFuture.anyOf(checked, first).join();
+		Throwable refusal = catchThrowable(() -> this.jpa.wallets().deposit(1, 1));
+		resumed.complete(true);
+		Throwable failure = catchThrowable(first::join);
+		if (this.server != null) {
+			// The database has ended the session
+			assertThat(refusal).isNull();
+			assertThat(failure).isNotNull();
+			assertThat(balance()).isOne();
+		}
+		else {
+			assertThat(refusal).isInstanceOf(LockNotAcquiredException.class);
+			assertThat(balance()).isEqualTo(100);
+		}
+	}
+
+	@Test
+	void waitForALockedRowIsLimited() throws Exception {
+		this.jdbc.wallets().deposit(1, 1);
+		try (Connection stalled = this.sql.getDataSource().getConnection()) {
+			stalled.setAutoCommit(false);
+			stalled.createStatement().execute("select * from distributed_lock_fence for update");
+			assertThatExceptionOfType(LockNotAcquiredException.class)
+				.isThrownBy(() -> this.jpa.wallets().deposit(1, 1));
+			stalled.rollback();
+		}
+		this.jpa.wallets().deposit(1, 1);
+		assertThat(balance()).isEqualTo(2);
+	}
+
+	@Test
+	void instancesThatDoNotExcludeEachOtherLoseNoUpdate() {
+		AtomicInteger commits = new AtomicInteger();
+		List<CompletableFuture<Void>> both = Stream.of(this.jdbc, this.jpa).map((instance) -> run(() -> {
+			for (int i = 0; i < 60; i++) {
+				Throwable failure = catchThrowable(() -> instance.wallets().deposit(1, 1));
+				if (failure == null) {
+					commits.incrementAndGet();
+				}
+			}
+		})).toList();
+		assertThat(both).allSatisfy((each) -> assertThat(each).succeedsWithin(Duration.ofSeconds(100)));
+		assertThat(balance()).isPositive().isEqualTo(commits.get());
+	}
+
+	/**
+	 * Let an instance pass the fence of a lock, and do nothing else.
+	 */
+	private void pass(Instance instance, LockSpec lock) {
+		run(() -> instance.locks().acquire(lock).release()).join();
+	}
+
+	private CompletableFuture<Void> run(Runnable work) {
+		return CompletableFuture.runAsync(work, this.threads);
+	}
+
+	private long balance() {
+		return this.sql.queryForObject("select cents from Wallet", Long.class);
+	}
+
+}

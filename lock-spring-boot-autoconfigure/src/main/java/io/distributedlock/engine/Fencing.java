@@ -1,0 +1,65 @@
+package io.distributedlock.engine;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+import io.distributedlock.KeySpellings;
+import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockSpec;
+
+/**
+ * The engine's part in fenced locks: it refuses those that no fence can cover, and hands
+ * the others to the {@link TransactionHooks}.
+ */
+final class Fencing {
+
+	private Fencing() {
+	}
+
+	/**
+	 * Put the fences of some new entries in place.
+	 */
+	static void begin(Collection<LockSpec> specs, List<LockLease> leases, TransactionHooks hooks) {
+		Set<String> keys = specs.stream()
+			.filter((spec) -> spec.isFenced() && !spec.isAuxiliary())
+			.map(LockSpec::key)
+			.collect(Collectors.toSet());
+		for (LockLease each : leases) {
+			if (keys.contains(each.key())) {
+				if (!(KeySpellings.ofCurrentKey(each) instanceof LeaseHandle entry)) {
+					throw needsThread(each.key());
+				}
+				HeldLease lease = entry.lease();
+				entry.markFenced();
+				Runnable end = hooks.fence(entry, () -> ThreadLeases.coversTransactions(lease));
+				if (end != null) {
+					entry.addEndOfLockedCode(end);
+				}
+			}
+		}
+	}
+
+	/**
+	 * Refuse a fenced lock that has several holders, or no thread.
+	 */
+	static void check(LockSpec spec, boolean async) {
+		if (spec.isFenced() && async) {
+			throw needsThread(spec.key());
+		}
+		if (spec.isFenced() && spec.permits() > 1) {
+			throw new IllegalStateException(("Lock '%s' is fenced, but several callers may hold it, and a fence admits "
+					+ "only one. Remove 'fenced' here. The writers of a shared lock can have it.")
+				.formatted(LockException.printable(spec.key())));
+		}
+	}
+
+	static IllegalStateException needsThread(String key) {
+		return new IllegalStateException(("Lock '%s' is fenced, so it must stay with one thread: a fence covers only "
+				+ "the transactions of that thread. Use execute or acquire on the thread that runs them.")
+			.formatted(LockException.printable(key)));
+	}
+
+}

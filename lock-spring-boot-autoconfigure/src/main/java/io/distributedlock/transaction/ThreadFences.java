@@ -1,0 +1,69 @@
+package io.distributedlock.transaction;
+
+import java.util.concurrent.atomic.AtomicReference;
+
+import io.distributedlock.LockException;
+import io.distributedlock.transaction.fence.FenceSettings;
+import io.distributedlock.transaction.fence.Fences;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Creates the {@link Fences} for the first fenced lock. Until then, none of their code is
+ * loaded.
+ */
+final class ThreadFences {
+
+	private final AtomicReference<@Nullable Fences> fences = new AtomicReference<>();
+
+	private final @Nullable FenceSettings settings;
+
+	private final ListableBeanFactory beans;
+
+	ThreadFences(@Nullable FenceSettings settings, ListableBeanFactory beans) {
+		this.settings = settings;
+		this.beans = beans;
+	}
+
+	/**
+	 * Return the fences, or null if no lock has been fenced so far.
+	 */
+	@Nullable Fences ifUsed() {
+		return this.fences.get();
+	}
+
+	/**
+	 * Return the fences for a lock that is about to be acquired or entered.
+	 * @throws IllegalStateException if it cannot be fenced here
+	 */
+	Fences forLock(String key) {
+		Fences used = this.fences.get();
+		if (used == null) {
+			if (this.settings == null || !ClassUtils.isPresent("org.springframework.jdbc.datasource.ConnectionHolder",
+					getClass().getClassLoader())) {
+				throw new IllegalStateException(
+						"Lock '%s' is fenced, but the application uses neither JDBC nor JPA. Add one, or remove 'fenced'."
+							.formatted(LockException.printable(key)));
+			}
+			this.fences.compareAndSet(null, new Fences(key, this.settings, this.beans, this::reportsCommits));
+			return forLock(key);
+		}
+		if (!ThreadTransactions.isTransactionOpen() || !TransactionLocks.current().isInIndependentCall()) {
+			used.refuseInTransaction(key);
+		}
+		return used;
+	}
+
+	/**
+	 * Without synchronization, a lock could end before the commit of its transaction.
+	 */
+	private boolean reportsCommits(Object bean) {
+		return bean instanceof AbstractPlatformTransactionManager manager
+				&& manager.getTransactionSynchronization() != AbstractPlatformTransactionManager.SYNCHRONIZATION_NEVER
+				&& manager.getTransactionExecutionListeners().contains(new TransactionListener(manager, this));
+	}
+
+}

@@ -1,0 +1,100 @@
+package io.distributedlock.transaction.fence;
+
+import java.sql.SQLException;
+import java.sql.SQLTimeoutException;
+import java.util.Objects;
+import java.util.Set;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What differs between the supported databases.
+ */
+enum Database {
+
+	H2("h2", "cast(extract(epoch from current_timestamp) as bigint)", "for update"),
+
+	POSTGRESQL("postgresql", "cast(extract(epoch from now()) as bigint)", "for share"),
+
+	/**
+	 * Unlike {@code for update}, this lock is allowed in a read-only transaction.
+	 */
+	MYSQL("mysql", "unix_timestamp()", "lock in share mode"),
+
+	MARIADB("mysql", "unix_timestamp()", "lock in share mode");
+
+	private static final int MYSQL_LOCK_WAIT_TIMEOUT = 1205;
+
+	private static final int MARIADB_RECORD_CHANGED = 1020;
+
+	private static final int H2_CONCURRENT_UPDATE = 90131;
+
+	private final String platform;
+
+	private final String now;
+
+	private final String rowLock;
+
+	Database(String platform, String now, String rowLock) {
+		this.platform = platform;
+		this.now = now;
+		this.rowLock = rowLock;
+	}
+
+	static @Nullable Database of(String product, String version) {
+		return switch (product) {
+			case "H2" -> H2;
+			case "PostgreSQL" -> POSTGRESQL;
+			case "MySQL", "MariaDB" -> version.contains("MariaDB") ? MARIADB : MYSQL;
+			default -> null;
+		};
+	}
+
+	/**
+	 * Return the location of the schema on the class path.
+	 */
+	String schema() {
+		return "io/distributedlock/transaction/fence/schema-%s.sql".formatted(this.platform);
+	}
+
+	/**
+	 * Return the expression for the seconds since 1970 by the clock of the database.
+	 */
+	String now() {
+		return this.now;
+	}
+
+	/**
+	 * Return the clause that makes a query read the latest row, whatever the snapshot of
+	 * its transaction has, and keeps others from changing it.
+	 */
+	String rowLock() {
+		return this.rowLock;
+	}
+
+	static boolean isMissingTable(SQLException ex) {
+		return hasState(ex, "42P01", "42S02", "42S04");
+	}
+
+	static boolean isDuplicate(SQLException ex) {
+		return hasState(ex, "23505", "23000");
+	}
+
+	/**
+	 * Return whether a statement has failed because of a concurrent transaction.
+	 */
+	static boolean isConflict(SQLException ex) {
+		return hasState(ex, "40001", "40P01") || ex.getErrorCode() == MARIADB_RECORD_CHANGED
+				|| ex.getErrorCode() == H2_CONCURRENT_UPDATE;
+	}
+
+	static boolean isTimeout(SQLException ex) {
+		return ex instanceof SQLTimeoutException || hasState(ex, "57014", "55P03", "70100")
+				|| ex.getErrorCode() == MYSQL_LOCK_WAIT_TIMEOUT;
+	}
+
+	private static boolean hasState(SQLException ex, String... states) {
+		return Set.of(states).contains(Objects.toString(ex.getSQLState()));
+	}
+
+}

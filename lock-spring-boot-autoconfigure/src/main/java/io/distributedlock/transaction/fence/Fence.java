@@ -1,0 +1,44 @@
+package io.distributedlock.transaction.fence;
+
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import java.util.function.BooleanSupplier;
+
+import io.distributedlock.LockLease;
+
+/**
+ * One holder of a fenced lock.
+ *
+ * @param key the whole key of the lock
+ * @param id the primary key of its row. A hash, so that neither the length of the key nor
+ * the collation of the column matters
+ * @param holder a random number that identifies this holder. Fencing tokens do not, as
+ * they can repeat after the store has lost its data
+ * @param token the fencing token
+ * @param applies whether the transactions of the thread still run under this lease
+ */
+record Fence(String key, String id, long holder, long token, BooleanSupplier applies) {
+
+	private static final SecureRandom RANDOM = new SecureRandom();
+
+	static Fence of(String keyPrefix, LockLease lease, BooleanSupplier applies) {
+		return new Fence(lease.key(), hash(keyPrefix + "{" + lease.key()), RANDOM.nextLong(), lease.fencingToken(),
+				applies);
+	}
+
+	private static String hash(String text) {
+		// A charset would replace all unpaired surrogates with the same byte
+		ByteBuffer bytes = ByteBuffer.allocate(2 * text.length());
+		bytes.asCharBuffer().put(text);
+		try {
+			return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes.array()));
+		}
+		catch (NoSuchAlgorithmException ex) {
+			throw new IllegalStateException(ex);
+		}
+	}
+
+}

@@ -1,0 +1,245 @@
+package io.distributedlock.transaction.fence;
+
+import java.sql.Connection;
+import java.sql.DatabaseMetaData;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.concurrent.atomic.AtomicInteger;
+
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.core.io.ClassPathResource;
+import org.springframework.jdbc.datasource.init.ScriptException;
+import org.springframework.jdbc.datasource.init.ScriptUtils;
+
+/**
+ * The statements on the table of one data source.
+ */
+final class FenceTable {
+
+	private static final Log logger = LogFactory.getLog(FenceTable.class);
+
+	private static final String NAME = "distributed_lock_fence";
+
+	private static final int MAX_ATTEMPTS = 8;
+
+	/**
+	 * Only inserts make the table grow, so they also clean it, and faster than it grows.
+	 */
+	private static final int INSERTS_PER_CLEANUP = 32;
+
+	private static final int ROWS_PER_CLEANUP = 256;
+
+	private final Database database;
+
+	private final boolean createsTable;
+
+	private final long timeout;
+
+	private final long retention;
+
+	private final AtomicInteger inserts = new AtomicInteger();
+
+	private final StallLimit stallLimit;
+
+	FenceTable(DatabaseMetaData metaData, FenceSettings settings) throws SQLException {
+		Database known = Database.of(metaData.getDatabaseProductName(), metaData.getDatabaseProductVersion());
+		if (known == null) {
+			throw new SQLException("Fences work on PostgreSQL, MySQL, MariaDB and H2, but the database is %s. "
+				.formatted(metaData.getDatabaseProductName())
+					+ "Remove 'fenced', and check the fencing token in your own statements.");
+		}
+		this.database = known;
+		this.createsTable = settings.createsTable()
+				|| (settings.createsEmbeddedTable() && known == Database.H2 && metaData.getURL().contains(":mem:"));
+		this.timeout = settings.timeout().toSeconds();
+		this.retention = settings.retention().toSeconds();
+		this.stallLimit = new StallLimit(known, this.timeout);
+	}
+
+	/**
+	 * Make a holder the only one that can commit.
+	 * @param connection a connection with auto-commit
+	 * @param confirmation asks the store, and throws an exception unless the holder still
+	 * has the lock
+	 * @return false if other holders have kept the row busy
+	 */
+	boolean announce(Connection connection, Fence fence, Runnable confirmation) throws SQLException {
+		boolean created = false;
+		for (int i = 0; i < MAX_ATTEMPTS; i++) {
+			try {
+				if (tryToAnnounce(connection, fence, confirmation)) {
+					return true;
+				}
+			}
+			catch (SQLException ex) {
+				if (Database.isTimeout(ex)) {
+					return false;
+				}
+				if (Database.isMissingTable(ex)) {
+					if (created || !this.createsTable) {
+						throw missing(ex);
+					}
+					created = true;
+					create(connection);
+				}
+				else if (!Database.isConflict(ex)) {
+					throw ex;
+				}
+			}
+		}
+		return false;
+	}
+
+	private boolean tryToAnnounce(Connection connection, Fence fence, Runnable confirmation) throws SQLException {
+		String replace = "update " + NAME + " set holder = ?, token = ?, used_at = " + this.database.now()
+				+ " where lock_id = ? and ";
+		if (update(connection, replace + "token < ?", fence.holder(), fence.token(), fence.id(), fence.token()) > 0
+				|| insert(connection, fence)) {
+			return true;
+		}
+		Long other = query(connection, "select holder from " + NAME + " where lock_id = ?", fence.id());
+		if (other == null) {
+			return false;
+		}
+		// Either a successor was here first, or the tokens have gone back. If the store
+		// still confirms this lease, the holder that was just read is a former one.
+		confirmation.run();
+		return update(connection, replace + "holder = ?", fence.holder(), fence.token(), fence.id(), other) > 0;
+	}
+
+	private boolean insert(Connection connection, Fence fence) throws SQLException {
+		try {
+			update(connection, "insert into " + NAME + " (lock_id, holder, token, used_at) values (?, ?, ?, "
+					+ this.database.now() + ")", fence.id(), fence.holder(), fence.token());
+		}
+		catch (SQLException ex) {
+			if (Database.isDuplicate(ex)) {
+				return false;
+			}
+			throw ex;
+		}
+		if (this.inserts.getAndIncrement() % INSERTS_PER_CLEANUP == 0) {
+			cleanUp(connection);
+		}
+		return true;
+	}
+
+	private void cleanUp(Connection connection) throws SQLException {
+		String delete = "delete from " + NAME + " where " + unusedFor(this.retention);
+		String limit = " limit " + ROWS_PER_CLEANUP;
+		try {
+			update(connection,
+					(this.database != Database.POSTGRESQL) ? delete + limit
+							: delete + " and lock_id in (select lock_id from " + NAME + " where "
+									+ unusedFor(this.retention) + limit + " for update skip locked)");
+		}
+		catch (SQLException ex) {
+			// Other failures, such as a missing privilege, would let the table grow
+			if (!Database.isConflict(ex) && !Database.isTimeout(ex)) {
+				throw ex;
+			}
+			logger.debug("Unused fences are left for the next cleanup", ex);
+		}
+	}
+
+	private String unusedFor(long seconds) {
+		return "used_at < " + this.database.now() + " - " + seconds;
+	}
+
+	private void create(Connection connection) throws SQLException {
+		try {
+			ScriptUtils.executeSqlScript(connection,
+					new ClassPathResource(this.database.schema(), getClass().getClassLoader()));
+		}
+		catch (ScriptException ex) {
+			try {
+				// Another caller may have been faster
+				query(connection, "select 1 from " + NAME + " where 1 = 0");
+			}
+			catch (SQLException stillMissing) {
+				throw missing(ex);
+			}
+		}
+	}
+
+	private SQLException missing(Exception cause) {
+		return new SQLException("The table %s is missing. Create it with the script classpath:%s%s.".formatted(NAME,
+				this.database.schema(), this.createsTable ? ", which the application could not run"
+						: ", or set 'distributed-lock.fence.initialize-schema=always'"),
+				cause);
+	}
+
+	/**
+	 * Prepare the checks of a transaction.
+	 * @param readOnly whether it was declared read-only, which not every driver enforces
+	 * @return false if the database refuses both its writes and its row locks
+	 */
+	boolean beginChecks(Connection connection, boolean readOnly) throws SQLException {
+		if (readOnly && this.database == Database.POSTGRESQL
+				&& query(connection, "select 1 where current_setting('transaction_read_only') = 'on'") != null) {
+			return false;
+		}
+		this.stallLimit.begin(connection);
+		return true;
+	}
+
+	/**
+	 * Lock the row of a holder until the end of the connection's transaction.
+	 * @param mayWrite whether the transaction may keep the row from being cleaned up
+	 * @return false if the row is missing or names another holder
+	 */
+	boolean check(Connection connection, Fence fence, boolean mayWrite) throws SQLException {
+		String row = " where lock_id = ? and holder = ?";
+		Long aging;
+		try {
+			aging = query(connection,
+					"select case when " + unusedFor(this.retention / 2) + " then 1 else 0 end"
+							+ this.stallLimit.column() + " from " + NAME + row + " " + this.database.rowLock(),
+					fence.id(), fence.holder());
+		}
+		catch (SQLException ex) {
+			// The row has changed since the snapshot. PostgreSQL has the same state for
+			// conflicts over the application's data. Either way, nothing is committed.
+			if (Database.isConflict(ex) && !String.valueOf(ex.getMessage()).contains("read/write dependencies")) {
+				return false;
+			}
+			throw ex;
+		}
+		if (aging != null && aging == 1 && mayWrite) {
+			update(connection, "update " + NAME + " set used_at = " + this.database.now() + row, fence.id(),
+					fence.holder());
+		}
+		return aging != null;
+	}
+
+	private int update(Connection connection, String sql, Object... arguments) throws SQLException {
+		try (PreparedStatement statement = connection.prepareStatement(sql)) {
+			prepare(statement, arguments);
+			return statement.executeUpdate();
+		}
+	}
+
+	private @Nullable Long query(Connection connection, String sql, Object... arguments) throws SQLException {
+		try (PreparedStatement statement = connection.prepareStatement(sql)) {
+			prepare(statement, arguments);
+			try (ResultSet rows = statement.executeQuery()) {
+				return rows.next() ? rows.getLong(1) : null;
+			}
+		}
+	}
+
+	private void prepare(PreparedStatement statement, Object... arguments) throws SQLException {
+		// H2 would keep the timeout for the whole session, and has a short one for locks
+		if (this.database != Database.H2) {
+			statement.setQueryTimeout(Math.toIntExact(2 * this.timeout));
+		}
+		for (int i = 0; i < arguments.length; i++) {
+			statement.setObject(i + 1, arguments[i]);
+		}
+	}
+
+}

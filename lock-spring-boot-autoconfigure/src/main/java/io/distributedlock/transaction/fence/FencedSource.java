@@ -1,0 +1,231 @@
+package io.distributedlock.transaction.fence;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+
+import javax.sql.DataSource;
+
+import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockLostException;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.hibernate.HibernateContext;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.FlushModeType;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.dao.DataAccessException;
+import org.springframework.dao.DataAccessResourceFailureException;
+import org.springframework.dao.PessimisticLockingFailureException;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+
+/**
+ * The data source of one transaction manager: finds the connections on which holders
+ * announce themselves and are checked.
+ */
+final class FencedSource {
+
+	private static final boolean JPA_PRESENT = isPresent("org.springframework.orm.jpa.JpaTransactionManager")
+			&& isPresent("jakarta.persistence.EntityManager");
+
+	private static final boolean HIBERNATE_PRESENT = JPA_PRESENT && isPresent("org.hibernate.Session");
+
+	private final String name;
+
+	private final Object manager;
+
+	private final DataSource source;
+
+	private final FenceSettings settings;
+
+	private volatile @Nullable FenceTable table;
+
+	private FencedSource(String name, Object manager, DataSource source, FenceSettings settings) {
+		this.name = name;
+		this.manager = manager;
+		this.source = source;
+		this.settings = settings;
+	}
+
+	/**
+	 * Return the source of a transaction manager, or null if it has none.
+	 */
+	static @Nullable FencedSource of(String name, Object manager, FenceSettings settings) {
+		DataSource source = (manager instanceof DataSourceTransactionManager jdbc) ? jdbc.getDataSource()
+				: (JPA_PRESENT ? Jpa.dataSource(manager) : null);
+		return (source != null) ? new FencedSource(name, manager, source, settings) : null;
+	}
+
+	private static boolean isPresent(String type) {
+		return ClassUtils.isPresent(type, FencedSource.class.getClassLoader());
+	}
+
+	/**
+	 * Return whether the current thread has a transaction on this source.
+	 */
+	boolean hasTransaction(String key) {
+		try {
+			// Another manager can hide the transaction from Spring's flag
+			return TransactionSynchronizationManager.getResource(this.source) instanceof ConnectionHolder holder
+					&& (TransactionSynchronizationManager.isActualTransactionActive()
+							|| (holder.getConnectionHandle() != null && !holder.getConnection().getAutoCommit()));
+		}
+		catch (SQLException ex) {
+			throw failure(key, ex);
+		}
+	}
+
+	void announce(Fence fence, LockLease lease) {
+		// A request that waited for a second connection could stall the pool
+		Connection ofRequest = (HIBERNATE_PRESENT && !TransactionSynchronizationManager.isActualTransactionActive())
+				? Jpa.idleConnection(this.manager) : null;
+		try {
+			if (ofRequest != null) {
+				announce(ofRequest, fence, lease);
+				return;
+			}
+			try (Connection borrowed = this.source.getConnection()) {
+				announce(borrowed, fence, lease);
+			}
+		}
+		catch (SQLException ex) {
+			throw failure(fence.key(), ex);
+		}
+	}
+
+	private void announce(Connection connection, Fence fence, LockLease lease) throws SQLException {
+		long start = System.nanoTime();
+		// With a separate commit, a pause could keep the row locked
+		boolean autoCommit = connection.getAutoCommit();
+		connection.setAutoCommit(true);
+		try {
+			if (!table(connection).announce(connection, fence, () -> confirm(lease))) {
+				throw LockNotAcquiredException.refused(fence.key(), Duration.ofNanos(System.nanoTime() - start),
+						"a former holder that has stalled in its commit blocks its fence in the database", null, null,
+						List.of());
+			}
+		}
+		finally {
+			if (!autoCommit && !connection.isClosed()) {
+				connection.setAutoCommit(false);
+			}
+		}
+	}
+
+	private static void confirm(LockLease lease) {
+		if (!lease.extend(LockSpec.MIN_TTL)) {
+			throw new LockLostException(lease.key(),
+					"Lock '%s' was lost before its code began: a later holder has passed its fence. Try again."
+						.formatted(LockException.printable(lease.key())));
+		}
+	}
+
+	/**
+	 * Check the holders in a transaction that is about to be committed. Throws no
+	 * {@code TransactionException}, after which Spring would not roll back.
+	 * @param outermost whether the thread has no suspended transaction, whose snapshot a
+	 * write to the row would outdate
+	 */
+	void check(Collection<Fence> fences, TransactionStatus transaction, boolean outermost) {
+		String key = fences.iterator().next().key();
+		if (!TransactionSynchronizationManager.hasResource(this.source)) {
+			throw failure(key, new SQLException("The transaction has no JDBC connection. Set a JpaDialect."));
+		}
+		if (JPA_PRESENT && !transaction.isReadOnly() && Jpa.flushesAtCommit(this.manager)) {
+			// Otherwise the rows would be locked during the flush
+			transaction.flush();
+		}
+		Connection connection = DataSourceUtils.getConnection(this.source);
+		try {
+			FenceTable table = table(connection);
+			if (!table.beginChecks(connection, transaction.isReadOnly())) {
+				return;
+			}
+			for (Fence fence : fences) {
+				key = fence.key();
+				if (!table.check(connection, fence, outermost && !transaction.isReadOnly())) {
+					throw lost(key, transaction.getTransactionName());
+				}
+			}
+		}
+		catch (SQLException ex) {
+			throw failure(key, ex);
+		}
+		finally {
+			DataSourceUtils.releaseConnection(connection, this.source);
+		}
+	}
+
+	private static LockLostException lost(String key, String transaction) {
+		return new LockLostException(key,
+				("The transaction%s was rolled back instead of committed. The fence of lock "
+						+ "'%s' no longer names this holder: a later holder has passed it, or its row was removed. "
+						+ "Acquire the lock again, and repeat the work.")
+					.formatted(transaction.isEmpty() ? "" : " '" + transaction + "'", LockException.printable(key)));
+	}
+
+	private FenceTable table(Connection connection) throws SQLException {
+		FenceTable known = this.table;
+		if (known == null) {
+			known = new FenceTable(connection.getMetaData(), this.settings);
+			this.table = known;
+		}
+		return known;
+	}
+
+	private DataAccessException failure(String key, SQLException cause) {
+		String message = "The fence of lock '%s' has failed in the database of '%s'. %s"
+			.formatted(LockException.printable(key), this.name, cause.getMessage());
+		return Database.isConflict(cause) ? new PessimisticLockingFailureException(message, cause)
+				: new DataAccessResourceFailureException(message, cause);
+	}
+
+	/**
+	 * Loaded only if Spring's support for JPA is present.
+	 */
+	private static final class Jpa {
+
+		static @Nullable DataSource dataSource(Object manager) {
+			return (manager instanceof JpaTransactionManager jpa) ? jpa.getDataSource() : null;
+		}
+
+		static boolean flushesAtCommit(Object manager) {
+			EntityManager entityManager = entityManager(manager);
+			return entityManager != null && entityManager.getFlushMode() == FlushModeType.AUTO;
+		}
+
+		static @Nullable Connection idleConnection(Object manager) {
+			EntityManager entityManager = entityManager(manager);
+			HibernateContext context = (entityManager != null) ? HibernateContext.of(entityManager) : null;
+			return (context != null && context.isIdle()) ? context.connection() : null;
+		}
+
+		private static @Nullable EntityManager entityManager(Object manager) {
+			EntityManagerFactory factory = (manager instanceof JpaTransactionManager jpa)
+					? jpa.getEntityManagerFactory() : null;
+			try {
+				return (factory != null
+						&& TransactionSynchronizationManager.getResource(factory) instanceof EntityManagerHolder holder
+						&& holder.getEntityManager().isOpen()) ? holder.getEntityManager() : null;
+			}
+			catch (IllegalStateException ex) {
+				// The holder of a stateless session has none
+				return null;
+			}
+		}
+
+	}
+
+}

@@ -1,0 +1,212 @@
+package io.distributedlock.transaction.fence;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+
+import io.distributedlock.InternalApi;
+import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockedSection;
+import io.distributedlock.internal.Warnings;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionStatus;
+
+/**
+ * The fenced locks of each thread, and the transaction managers that check them. Created
+ * for the first fenced lock, so that other applications pay nothing.
+ *
+ * @since 0.1.0
+ * @hidden
+ */
+@InternalApi
+public final class Fences {
+
+	private static final Log logger = LogFactory.getLog(Fences.class);
+
+	private static final String PROPERTY = "'distributed-lock.fence.transaction-managers'";
+
+	private final Map<Object, FencedSource> sources = new LinkedHashMap<>();
+
+	private final String keyPrefix;
+
+	private final ThreadLocal<@Nullable OfThread> threads = new ThreadLocal<>();
+
+	private final Warnings warnings = new Warnings();
+
+	/**
+	 * Find the transaction managers.
+	 * @param key the lock that needs them, for messages
+	 * @param settings the settings
+	 * @param beans has the managers
+	 * @param reportsCommits whether a manager reports its transactions to this object
+	 * @throws IllegalStateException if there is none, or one cannot be fenced
+	 */
+	public Fences(String key, FenceSettings settings, ListableBeanFactory beans, Predicate<Object> reportsCommits) {
+		this.keyPrefix = settings.keyPrefix();
+		List<String> all = List.of(beans.getBeanNamesForType(PlatformTransactionManager.class));
+		if (all.isEmpty()) {
+			throw refusal(key, "the application has no transaction manager. Add a database with JDBC or JPA, "
+					+ "or remove 'fenced'.");
+		}
+		for (String name : settings.transactionManagers().isEmpty() ? all : settings.transactionManagers()) {
+			Object manager = beans.containsBean(name) ? withoutProxy(beans.getBean(name)) : null;
+			FencedSource source = (manager != null && reportsCommits.test(manager))
+					? FencedSource.of(name, manager, settings) : null;
+			if (source == null) {
+				throw refusal(key,
+						("'%s' is not a transaction manager for JDBC or JPA that has a data source and "
+								+ "transaction synchronization. Set %s to those of %s that the fence must protect.")
+							.formatted(name, PROPERTY, all));
+			}
+			this.sources.put(manager, source);
+		}
+	}
+
+	private static Object withoutProxy(Object bean) {
+		Object target = AopProxyUtils.getSingletonTarget(bean);
+		return (target != null) ? withoutProxy(target) : bean;
+	}
+
+	/**
+	 * Refuse a lock inside a transaction, unless its fence is already in place.
+	 * @param key the key of the lock
+	 * @throws IllegalStateException if the transaction may have read before the fence
+	 */
+	public void refuseInTransaction(String key) {
+		if (this.sources.values().stream().anyMatch((source) -> source.hasTransaction(key)) && find(key) == null) {
+			throw refusal(key, "its caller is in a transaction, which may have read before the fence was in place. "
+					+ "Take the lock before the transaction begins: put @Transactional on the locked method and not "
+					+ "on its callers, and take several fenced locks together.");
+		}
+	}
+
+	/**
+	 * Announce the holder of a lease in each database, unless that is done already.
+	 * @param lease the lease
+	 * @param applies whether the transactions of the thread still run under the lease
+	 * @return an action for the end of the locked code, or null
+	 */
+	public @Nullable Runnable announce(LockLease lease, BooleanSupplier applies) {
+		if (find(lease.key()) != null) {
+			return null;
+		}
+		Fence fence = Fence.of(this.keyPrefix, lease, applies);
+		this.sources.values().forEach((source) -> source.announce(fence, lease));
+		OfThread thread = this.threads.get();
+		if (thread == null) {
+			thread = new OfThread();
+			this.threads.set(thread);
+		}
+		thread.add(fence);
+		return requireTransaction(thread, lease);
+	}
+
+	/**
+	 * Statements outside a transaction cannot be seen, so their only sign is locked code
+	 * that ends without having begun one.
+	 */
+	private @Nullable Runnable requireTransaction(OfThread thread, LockLease lease) {
+		int before = thread.transactions.get();
+		String problem = "its code has ended without a transaction, so nothing that it wrote was checked. Add "
+				+ "@Transactional to the locked method, or use a TransactionTemplate inside the lock.";
+		LockedSection section = LockedSection.current();
+		if (section != null && section.origin() == LockedSection.Origin.SCOPED) {
+			section.setResultCheck(() -> {
+				if (thread.transactions.get() == before) {
+					throw refusal(lease.key(), problem);
+				}
+			});
+			return null;
+		}
+		// A release must not throw an exception
+		return () -> {
+			if (thread.transactions.get() == before && this.warnings.isFirst(lease.name())) {
+				logger.warn(("Lock '%s' is fenced, but was released without a transaction, so nothing that its holder "
+						+ "wrote was checked. Use a TransactionTemplate inside the lock. This is reported once.")
+					.formatted(LockException.printable(lease.key())));
+			}
+		};
+	}
+
+	private @Nullable Fence find(String key) {
+		OfThread thread = this.threads.get();
+		Fence fence = (thread != null) ? thread.fences.get(key) : null;
+		return (fence != null && fence.applies().getAsBoolean()) ? fence : null;
+	}
+
+	/**
+	 * Record that the current thread has begun a transaction.
+	 * @param manager its manager
+	 */
+	public void afterBegin(Object manager) {
+		OfThread thread = this.threads.get();
+		if (thread != null && this.sources.containsKey(manager)) {
+			thread.transactions.incrementAndGet();
+		}
+	}
+
+	/**
+	 * Check the fenced locks of the current thread in a transaction.
+	 * @param manager its manager
+	 * @param transaction the transaction, which is about to be committed
+	 * @param outermost whether the thread has no suspended transaction
+	 */
+	public void beforeCommit(Object manager, TransactionStatus transaction, boolean outermost) {
+		OfThread thread = this.threads.get();
+		FencedSource source = this.sources.get(manager);
+		if (thread == null || source == null) {
+			return;
+		}
+		thread.purge();
+		if (thread.fences.isEmpty()) {
+			this.threads.remove();
+		}
+		else {
+			source.check(new ArrayList<>(thread.fences.values()), transaction, outermost);
+		}
+	}
+
+	private static IllegalStateException refusal(String key, String problem) {
+		return new IllegalStateException(
+				"Lock '%s' is fenced, but %s".formatted(LockException.printable(key), problem));
+	}
+
+	/**
+	 * The fences of a thread. Those that no longer apply are removed at each commit, and
+	 * whenever their number has doubled.
+	 */
+	private static final class OfThread {
+
+		private final Map<String, Fence> fences = new TreeMap<>();
+
+		private int purgeSize;
+
+		private final AtomicInteger transactions = new AtomicInteger();
+
+		private void add(Fence fence) {
+			if (this.fences.size() >= this.purgeSize) {
+				purge();
+			}
+			this.fences.put(fence.key(), fence);
+		}
+
+		private void purge() {
+			this.fences.values().removeIf((fence) -> !fence.applies().getAsBoolean());
+			this.purgeSize = 2 * this.fences.size();
+		}
+
+	}
+
+}

@@ -1,0 +1,18 @@
+/**
+ * Lets the database refuse the commit of a former holder. Each lock has one row, which
+ * names its latest holder.
+ * <ol>
+ * <li>A new holder <i>announces</i> itself: it writes a random number into the row, in a
+ * statement that commits at once, before the locked code reads anything.
+ * <li>Right before each commit, its transaction <i>checks</i> that the row still has this
+ * number, and locks the row until the commit.
+ * </ol>
+ * So no other holder announces itself between the announcement and the commit of a
+ * transaction that succeeds. This depends on no clock, no fencing token and no store.
+ * Tokens only keep a former holder that announces itself late from displacing its
+ * successor. Begin with {@code Fences}.
+ */
+@NullMarked
+package io.distributedlock.transaction.fence;
+
+import org.jspecify.annotations.NullMarked;
