@@ -3,8 +3,10 @@ package io.distributedlock.interceptor;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -12,6 +14,8 @@ import java.util.stream.Stream;
 import io.distributedlock.InternalApi;
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.interceptor.selfcall.LockedBean;
+import io.distributedlock.interceptor.selfcall.SelfCalls;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -30,13 +34,15 @@ import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.core.log.LogMessage;
 import org.springframework.util.Assert;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
  * Checks all beans before the application takes its first call. The proxy creator has
  * checked the annotations of the beans that already exist. This class checks those that
  * are created later. It also finds beans with annotations but without a proxy, and names
- * in the configuration that no lock has.
+ * in the configuration that no lock has, and warns of {@link SelfCalls} and
+ * {@link UnnamedLocks}.
  * <p>
  * Beans that do not exist yet are checked by their declared types, and the jobs of Quartz
  * by the classes in their {@code JobDetail} beans. Internal: the auto-configuration
@@ -89,10 +95,13 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 	private void verify(LockAdvisor advisor) {
 		logger.debug(LogMessage.format("The handler of failures is %s", advisor.failureHandler()));
 		List<InvalidLockDefinitionException> problems = new ArrayList<>();
+		Map<Class<?>, LockedBean> beans = new LinkedHashMap<>();
 		for (String name : this.beanFactory.getBeanDefinitionNames()) {
 			Class<?> type = typeOf(name);
 			if (type != null && hasLocks(type, advisor.methods())) {
 				verifyProxy(name, advisor, problems);
+				LockedBean bean = lockedBean(name, ClassUtils.getUserClass(type), advisor.methods());
+				beans.putIfAbsent(bean.type(), bean);
 			}
 		}
 		QuartzJobs.classes(this.beanFactory).forEach((type) -> hasLocks(type, advisor.methods()));
@@ -100,6 +109,15 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 			advisor.methods().refuse(problems);
 		}
 		report(advisor.overrides());
+		SelfCalls.report(beans.values());
+		UnnamedLocks.report(beans.values());
+	}
+
+	private LockedBean lockedBean(String name, Class<?> userClass, LockedMethods methods) {
+		return new LockedBean(userClass, !AopUtils.isJdkDynamicProxy(createdBean(name)), (method) -> {
+			LockedMethod locked = methods.find(method, userClass);
+			return (locked != null) ? locked.definitions() : List.of();
+		}, (method) -> TargetMethod.of(method, userClass).isCalledByContainer());
 	}
 
 	/**

@@ -249,9 +249,7 @@ record TargetMethod(Method invoked, Method method, Class<?> userClass) {
 	 * @throws InvalidLockDefinitionException if it does
 	 */
 	void checkCalledThroughProxy(AttributeReader reader) {
-		Class<?> declaring = ClassUtils.getInterfaceMethodIfPossible(this.method, this.userClass).getDeclaringClass();
-		if (declaring == InitializingBean.class || declaring == DisposableBean.class || LIFECYCLE_ANNOTATIONS.stream()
-			.anyMatch((type) -> AnnotatedElementUtils.isAnnotated(this.method, type))) {
+		if (isCalledByContainer()) {
 			throw reader.invalid(
 					"The container calls the method when it creates or destroys the bean, and not through the proxy: it "
 							+ "would run without the lock.",
@@ -259,6 +257,18 @@ record TargetMethod(Method invoked, Method method, Class<?> userClass) {
 							+ "LockOperations in the code.",
 					null);
 		}
+	}
+
+	/**
+	 * Return whether the container calls this method when it creates or destroys the
+	 * bean.
+	 * @return whether it does
+	 */
+	boolean isCalledByContainer() {
+		Class<?> declaring = ClassUtils.getInterfaceMethodIfPossible(this.method, this.userClass).getDeclaringClass();
+		return declaring == InitializingBean.class || declaring == DisposableBean.class
+				|| LIFECYCLE_ANNOTATIONS.stream()
+					.anyMatch((type) -> AnnotatedElementUtils.isAnnotated(this.method, type));
 	}
 
 	private static Stream<Method> interfaceMethods(Method implementation, Class<?> userClass) {

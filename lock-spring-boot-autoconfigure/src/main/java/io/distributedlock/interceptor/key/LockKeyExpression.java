@@ -53,6 +53,8 @@ public final class LockKeyExpression {
 
 	private final String description;
 
+	private final String text;
+
 	private final SpelNodeImpl node;
 
 	private final LockVariables variables;
@@ -82,6 +84,7 @@ public final class LockKeyExpression {
 		KeyLayout layout = check.check(parsed, named);
 		this.location = location;
 		this.description = "The key '%s' of @DistributedLock on %s".formatted(text, location);
+		this.text = text;
 		this.variables = variables;
 		this.settings = settings;
 		this.holdFormerKeys = settings.holdFormerKeys() && layout.hasFormerSpelling();
@@ -218,6 +221,14 @@ public final class LockKeyExpression {
 			return type != null && (type.isArray() || Collection.class.isAssignableFrom(type.resolve(Object.class)));
 		}
 		return this.node instanceof InlineList && this.node.getChildCount() > 1;
+	}
+
+	/**
+	 * Return the expression in the form in which it can be compared with others.
+	 * @return the shape
+	 */
+	public KeyShape shape() {
+		return new KeyShape(parse(this.location, this.text, this.settings.parser()), this.variables);
 	}
 
 	private static @Nullable Integer argument(SpelNode node, LockVariables variables) {

@@ -1,0 +1,94 @@
+package io.distributedlock.interceptor;
+
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+import io.distributedlock.interceptor.call.LockDefinition;
+import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.interceptor.key.LockKeyExpression;
+import io.distributedlock.interceptor.selfcall.LockedBean;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+/**
+ * Warns if classes lock different things without a name, so that order 7 and customer 7
+ * share a lock.
+ */
+final class UnnamedLocks {
+
+	private static final Log logger = LogFactory.getLog(UnnamedLocks.class);
+
+	private static final int MAX_LISTED = 10;
+
+	private UnnamedLocks() {
+	}
+
+	static void report(Collection<LockedBean> beans) {
+		try {
+			if (logger.isWarnEnabled()) {
+				compare(beans);
+			}
+		}
+		catch (RuntimeException | LinkageError ex) {
+			logger.debug("The keys of the locks without a name are not known", ex);
+		}
+	}
+
+	private static void compare(Collection<LockedBean> beans) {
+		// By the fixed text of a key, then by class, then by expression
+		Map<String, Map<Class<?>, Map<String, Method>>> groups = new TreeMap<>();
+		for (LockedBean bean : beans) {
+			for (Method method : TargetMethod.methodsOf(bean.type())) {
+				for (LockDefinition lock : bean.locks().apply(method)) {
+					LockKeyExpression key = lock.key();
+					if (key != null && lock.spec().key().startsWith("::")) {
+						Method target = TargetMethod.of(method, bean.type()).method();
+						key.shape()
+							.fixedTexts(target)
+							.forEach((expression, fixed) -> groups
+								.computeIfAbsent(fixed, (text) -> new LinkedHashMap<>())
+								.computeIfAbsent(bean.type(), (type) -> new TreeMap<>())
+								.merge(expression, target, UnnamedLocks::first));
+					}
+				}
+			}
+		}
+		groups.values()
+			.stream()
+			.map(Map::values)
+			.filter((classes) -> classes.stream().map(Map::keySet).distinct().count() > 1)
+			.limit(MAX_LISTED)
+			.forEach(UnnamedLocks::warn);
+	}
+
+	/**
+	 * Choose a method, the same at each start.
+	 */
+	private static Method first(Method one, Method other) {
+		return (Comparator.comparing(LockedMethod::describe).compare(one, other) <= 0) ? one : other;
+	}
+
+	private static void warn(Collection<Map<String, Method>> classes) {
+		Map<String, Method> examples = new TreeMap<>();
+		// Classes with few keys come last and win, so that the examples name several
+		classes.stream().sorted(Comparator.comparingInt((keys) -> -keys.size())).forEach(examples::putAll);
+		List<String> listed = examples.entrySet()
+			.stream()
+			.limit(MAX_LISTED)
+			.map((example) -> example.getKey() + " on " + LockedMethod.describe(example.getValue()))
+			.toList();
+		String more = (examples.size() > MAX_LISTED) ? " and %d more".formatted(examples.size() - MAX_LISTED) : "";
+		logger
+			.warn(("Locks without a name have different keys in different classes: %s%s. Equal values share one lock, "
+					+ "so order 7 would block customer 7. Give each kind of data a name, as in name = \"order\", and use "
+					+ "the same name wherever the same data is meant. During the deployment, a lock with its new name does "
+					+ "not exclude the one without.")
+				.formatted(String.join(", ", listed), more));
+	}
+
+}

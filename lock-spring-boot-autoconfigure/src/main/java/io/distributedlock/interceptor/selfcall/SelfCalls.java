@@ -1,0 +1,75 @@
+package io.distributedlock.interceptor.selfcall;
+
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+import io.distributedlock.InternalApi;
+import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.interceptor.selfcall.CallSearch.SelfCall;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+import org.springframework.core.NativeDetector;
+import org.springframework.core.log.LogMessage;
+
+/**
+ * Warns of methods that call a locked method of their own bean, which then runs without
+ * its lock.
+ *
+ * @since 0.1.0
+ * @hidden
+ */
+@InternalApi
+public final class SelfCalls {
+
+	private static final Log logger = LogFactory.getLog(SelfCalls.class);
+
+	private static final int MAX_WARNINGS = 20;
+
+	private SelfCalls() {
+	}
+
+	/**
+	 * Read the classes of beans, and warn of their self-calls. A class that cannot be
+	 * read is skipped.
+	 * @param beans the beans with locked methods
+	 */
+	public static void report(Collection<LockedBean> beans) {
+		if (!logger.isWarnEnabled() || NativeDetector.inNativeImage()) {
+			return;
+		}
+		// Beans with the same superclass share its calls
+		Set<SelfCall> calls = new LinkedHashSet<>();
+		for (LockedBean bean : beans) {
+			calls.addAll(find(bean));
+		}
+		calls.stream().limit(MAX_WARNINGS).forEach(SelfCalls::warn);
+		if (calls.size() > MAX_WARNINGS) {
+			logger.warn("%d more calls bypass the proxy. They are listed once the first %d are corrected."
+				.formatted(calls.size() - MAX_WARNINGS, MAX_WARNINGS));
+		}
+	}
+
+	private static List<SelfCall> find(LockedBean bean) {
+		try {
+			return new CallSearch(bean).find();
+		}
+		catch (RuntimeException | LinkageError | StackOverflowError ex) {
+			logger.debug(LogMessage.format("The calls of %s are not known", bean.type().getName()), ex);
+			return List.of();
+		}
+	}
+
+	private static void warn(SelfCall call) {
+		String caller = (call.caller() instanceof Method method) ? LockedMethod.describe(method)
+				: "A constructor of " + call.caller().getName();
+		logger.warn(("%s calls %s without its lock '%s': a call on 'this' bypasses the proxy, and the caller is not "
+				+ "known to hold that lock with the same key and mode. The call is at %s. Move the locked method to "
+				+ "another bean, give the caller the same lock, or take it with LockOperations.")
+			.formatted(caller, LockedMethod.describe(call.callee()), call.lock(), call.place()));
+	}
+
+}

@@ -1,0 +1,55 @@
+package io.distributedlock.interceptor;
+
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
+import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.boot.test.system.CapturedOutput;
+
+/**
+ * Runs the checks of the start on classes, without creating their beans.
+ */
+final class StartWarnings {
+
+	private static final Pattern SELF_CALL = Pattern.compile(
+			"(?:(constructor) of \\S+|\\.([\\w$]+)\\([^)]*\\)) calls \\S+\\.([\\w$]+)\\([^)]*\\) without its lock");
+
+	private StartWarnings() {
+	}
+
+	/**
+	 * Return what the checks log.
+	 */
+	static String of(CapturedOutput output, Class<?>... types) {
+		return of(output, Map.of(), types);
+	}
+
+	static String of(CapturedOutput output, Map<String, LockOverride> overrides, Class<?>... types) {
+		int before = output.getOut().length();
+		DefaultListableBeanFactory beans = new DefaultListableBeanFactory();
+		for (int i = 0; i < types.length; i++) {
+			beans.registerBeanDefinition("bean" + i, new RootBeanDefinition(types[i]));
+		}
+		LockAdvisor advisor = new LockAdvisor(() -> {
+			throw new AssertionError("The checks need no locks");
+		});
+		advisor.setOverrides(overrides);
+		advisor.setBeanFactory(beans);
+		new LockedBeansVerifier(beans, () -> Stream.of(advisor)).afterSingletonsInstantiated();
+		return output.getOut().substring(before);
+	}
+
+	/**
+	 * Return the self-calls that the checks report, each as {@code caller > callee}.
+	 */
+	static List<String> selfCalls(CapturedOutput output, Class<?>... types) {
+		return SELF_CALL.matcher(of(output, types))
+			.results()
+			.map((call) -> ((call.group(1) != null) ? call.group(1) : call.group(2)) + " > " + call.group(3))
+			.toList();
+	}
+
+}

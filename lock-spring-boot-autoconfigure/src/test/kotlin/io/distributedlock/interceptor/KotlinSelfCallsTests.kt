@@ -1,0 +1,102 @@
+package io.distributedlock.interceptor
+
+import io.distributedlock.DistributedLock
+import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.yield
+import org.assertj.core.api.Assertions.assertThat
+import org.junit.jupiter.api.Test
+import org.junit.jupiter.api.extension.ExtendWith
+import org.springframework.boot.test.system.CapturedOutput
+import org.springframework.boot.test.system.OutputCaptureExtension
+
+/**
+ * Tests for the warning of calls that bypass the proxy, in the code that Kotlin generates.
+ */
+@ExtendWith(OutputCaptureExtension::class)
+class KotlinSelfCallsTests {
+
+	@Test
+	fun findsCallsWithDefaultArgumentsAndInCallbacks(output: CapturedOutput) {
+		assertThat(StartWarnings.selfCalls(output, Blocking::class.java))
+			.containsExactlyInAnyOrder("defaults > pay", "lambda > pay", "reference > ship", "otherKey > pay")
+	}
+
+	@Test
+	fun followsKeysAcrossSuspensions(output: CapturedOutput) {
+		assertThat(StartWarnings.selfCalls(output, Suspending::class.java))
+			.containsExactlyInAnyOrder("unlocked > pay", "scoped > pay", "otherKey > pay")
+	}
+
+	open class Blocking {
+
+		@DistributedLock(name = "order", key = "#p0")
+		open fun pay(id: String, note: String = "") {
+		}
+
+		@DistributedLock(name = "order", key = "#p0")
+		open fun ship(id: String) {
+		}
+
+		@DistributedLock(name = "order", key = "#p0")
+		open fun locked(id: String) {
+			pay(id)
+			twice { pay(id, "again") }
+			give(id, ::ship)
+		}
+
+		@DistributedLock(name = "order", key = "#p0")
+		open fun otherKey(id: String, other: String) = pay(other, id)
+
+		open fun defaults(id: String) = pay(id)
+
+		open fun lambda(id: String) = twice { pay(id, "again") }
+
+		open fun reference(id: String) = give(id, ::ship)
+
+		private fun twice(action: () -> Unit) = repeat(2) { action() }
+
+		private fun give(id: String, action: (String) -> Unit) = action(id)
+
+	}
+
+	open class Suspending {
+
+		@DistributedLock(name = "order", key = "#p0")
+		open suspend fun pay(id: Long) {
+			yield()
+			yield()
+		}
+
+		@DistributedLock(name = "order", key = "#p0")
+		open suspend fun locked(id: Long) {
+			yield()
+			pay(id)
+			helper(id)
+			coroutineScope {
+				yield()
+				pay(id)
+			}
+			yield()
+		}
+
+		@DistributedLock(name = "order", key = "#p0")
+		open suspend fun otherKey(id: Long) {
+			yield()
+			pay(id + 1)
+		}
+
+		open suspend fun unlocked(id: Long) {
+			yield()
+			pay(id)
+		}
+
+		open suspend fun scoped(id: Long) = coroutineScope { pay(id) }
+
+		private suspend fun helper(id: Long) {
+			yield()
+			pay(id)
+		}
+
+	}
+
+}
