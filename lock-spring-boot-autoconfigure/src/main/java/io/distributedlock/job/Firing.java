@@ -229,11 +229,6 @@ public final class Firing {
 		 */
 		DIRECT,
 
-		/**
-		 * The task has published an event, and a listener calls the job.
-		 */
-		LISTENER,
-
 		OTHER
 
 	}

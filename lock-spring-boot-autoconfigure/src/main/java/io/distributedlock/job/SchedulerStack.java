@@ -13,8 +13,6 @@ import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.SpringProxy;
 import org.springframework.aop.interceptor.AsyncExecutionInterceptor;
-import org.springframework.context.event.ApplicationListenerMethodAdapter;
-import org.springframework.context.event.SimpleApplicationEventMulticaster;
 import org.springframework.scheduling.support.DelegatingErrorHandlingRunnable;
 import org.springframework.scheduling.support.ScheduledMethodRunnable;
 
@@ -40,9 +38,6 @@ final class SchedulerStack {
 	private static final String TIMER = "java.util.concurrent.ScheduledThreadPoolExecutor$ScheduledFutureTask";
 
 	private static final String FUTURE = "java.util.concurrent.FutureTask";
-
-	private static final Set<Class<?>> EVENTS = Set.of(SimpleApplicationEventMulticaster.class,
-			ApplicationListenerMethodAdapter.class);
 
 	/**
 	 * The frames, the innermost first.
@@ -87,9 +82,6 @@ final class SchedulerStack {
 		int entry = indexOfEntry();
 		if (entry <= 0) {
 			return Route.OTHER;
-		}
-		if (this.frames.subList(0, entry).stream().map(StackFrame::getDeclaringClass).anyMatch(EVENTS::contains)) {
-			return Route.LISTENER;
 		}
 		// A method reference has only the frame of its hidden class. The body of a lambda
 		// has another one

@@ -3,7 +3,6 @@ package io.distributedlock.job;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing.Kind;
-import io.distributedlock.job.Firing.Route;
 import io.distributedlock.job.Firing.Task;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -32,12 +31,6 @@ final class UnknownSchedules {
 	}
 
 	Firing resolve(Firing firing, Job job, LockSpec spec) {
-		// The task that has published the event knows nothing of the job, and may have
-		// published it on this instance only. A job without a schedule depends on that
-		// task
-		if (job.hasSchedule() && firing.route() == Route.LISTENER) {
-			return firing.as(BY_HAND);
-		}
 		Kind kind = firing.kind();
 		if (kind != Kind.UNKNOWN && kind != Kind.REPEATED && kind != Kind.UNCERTAIN) {
 			return firing;

@@ -153,7 +153,7 @@ class TasksInCodeTests {
 	}
 
 	@Test
-	void listenerOnTheThreadOfATaskCallsByHandUnlessTheJobHasNoSchedule() {
+	void listenerOnTheThreadOfATaskCallsForItsDueTime() {
 		for (int calls : List.of(2, 4)) {
 			start((beans) -> {
 				beans.registerBean(TaskScheduler.class, () -> scheduler("pool"));
@@ -170,7 +170,7 @@ class TasksInCodeTests {
 			});
 			awaitCalls(calls);
 		}
-		assertThat(this.runs).containsExactly("index", "a " + SIX, "index");
+		assertThat(this.runs).containsExactly("index", "a " + SIX);
 	}
 
 	@Test
