@@ -87,7 +87,7 @@ function showResult(result, outcome, verdict, facts, tickets) {
   result.classList.toggle('bad', outcome === 'bad');
   result.querySelector('.verdict').textContent = verdict;
   result.querySelector('.facts').textContent = facts;
-  result.querySelector('.tickets').replaceChildren(...tickets.map((ticket) => element('span', '', { class: ticket })));
+  result.querySelector('.tickets')?.replaceChildren(...tickets.map((ticket) => element('span', '', { class: ticket })));
 }
 
 function showSale(result, sale) {
@@ -400,6 +400,23 @@ byId('provoke').addEventListener('click', () => whileBusy([byId('provoke')], asy
   catch (error) {
     byId('cycle').replaceChildren();
     setText(byId('provoked'), reason(error), true);
+  }
+}));
+
+// A lost lock
+
+byId('fail-over').addEventListener('click', () => whileBusy([byId('fail-over')], async () => {
+  for (const fenced of [false, true]) {
+    const result = byId(fenced ? 'fenced' : 'unfenced');
+    try {
+      const { confirmed, balance } = await send('POST', `wallet/failover?fenced=${fenced}`);
+      const exact = confirmed === balance;
+      showResult(result, exact ? 'good' : 'bad', exact ? 'The first deposit was refused' : `${confirmed - balance} lost`,
+        `${confirmed} confirmed · balance ${balance}`);
+    }
+    catch (error) {
+      showResult(result, 'bad', 'No deposits', reason(error));
+    }
   }
 }));
 

@@ -149,6 +149,16 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@Test
+	void failoverLosesADepositOnlyWithoutTheFence() {
+		for (int i = 0; i < 2; i++) {
+			assertThat(send(HttpMethod.POST, "/wallet/failover?fenced=false").getBody())
+				.isEqualTo("{\"confirmed\":110,\"balance\":100}");
+			assertThat(send(HttpMethod.POST, "/wallet/failover?fenced=true").getBody())
+				.isEqualTo("{\"confirmed\":10,\"balance\":10}");
+		}
+	}
+
+	@Test
 	void jobThatIsRunByHandAppearsInTheEndpoint() {
 		assertThat(send(HttpMethod.POST, "/jobs/stock-check").getStatusCode().value()).isEqualTo(204);
 		String jobs = send(HttpMethod.GET, "/actuator/locks?scope=jobs").getBody();

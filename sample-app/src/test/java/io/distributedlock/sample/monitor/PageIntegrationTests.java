@@ -164,6 +164,14 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@Test
+	void failoverShowsBothOutcomes() {
+		browser.findElement(By.id("fail-over")).click();
+		await().until(() -> text("fenced"), (text) -> text.contains("balance"));
+		assertThat(text("unfenced")).contains("10 lost", "110 confirmed");
+		assertThat(text("fenced")).contains("refused", "balance 10");
+	}
+
+	@Test
 	void showsTheLeader() {
 		await().until(() -> text("leader"),
 				("sample-app, this instance, pid " + ProcessHandle.current().pid())::equals);

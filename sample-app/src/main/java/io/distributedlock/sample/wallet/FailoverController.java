@@ -1,0 +1,79 @@
+package io.distributedlock.sample.wallet;
+
+import java.util.concurrent.CompletableFuture;
+
+import io.distributedlock.DistributedLock;
+import io.distributedlock.LockLostException;
+import io.distributedlock.LockSpec;
+import io.distributedlock.engine.LockSettings;
+import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.memory.MemoryLockStore;
+
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.config.AutowireCapableBeanFactory;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RequestParam;
+import org.springframework.web.bind.annotation.RestController;
+
+/**
+ * Lets a second deposit overtake the first, as after a failover that has lost the lock.
+ */
+@RestController
+class FailoverController implements DisposableBean {
+
+	/**
+	 * Stands for another instance whose Redis has never seen the lock.
+	 */
+	private final LockTemplate elsewhere = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
+
+	private final Wallet wallet;
+
+	FailoverController(Wallet wallet, AutowireCapableBeanFactory beans) {
+		this.wallet = wallet;
+		// Connects these locks to the transactions, as if they were a bean
+		beans.initializeBean(this.elsewhere, "elsewhere");
+	}
+
+	@PostMapping("/wallet/failover")
+	@DistributedLock(name = "failover", waitTime = "0")
+	Outcome failOver(@RequestParam boolean fenced) {
+		this.wallet.empty();
+		Runnable overtake = () -> CompletableFuture
+			.runAsync(() -> depositElsewhere(10, fenced), (task) -> new Thread(task, "Second deposit").start())
+			.join();
+		try {
+			if (fenced) {
+				this.wallet.depositFenced(100, overtake);
+			}
+			else {
+				this.wallet.deposit(100, overtake);
+			}
+			return new Outcome(110, this.wallet.balance());
+		}
+		catch (LockLostException ex) {
+			return new Outcome(10, this.wallet.balance());
+		}
+	}
+
+	private void depositElsewhere(int amount, boolean fenced) {
+		this.elsewhere.execute(LockSpec.of("wallet").withFenced(fenced), (lease) -> {
+			this.wallet.add(amount, lease::ensureHeld);
+			return amount;
+		});
+	}
+
+	@Override
+	public void destroy() {
+		this.elsewhere.stop();
+	}
+
+	/**
+	 * How the deposits ended.
+	 *
+	 * @param confirmed the sum of the deposits that succeeded
+	 * @param balance what the wallet has
+	 */
+	record Outcome(int confirmed, int balance) {
+	}
+
+}
