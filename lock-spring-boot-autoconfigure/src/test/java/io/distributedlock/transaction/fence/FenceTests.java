@@ -74,6 +74,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.mockito.ArgumentMatchers.contains;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
+import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.Mockito.clearInvocations;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.spy;
@@ -294,6 +295,23 @@ class FenceTests {
 		SQL.update("update distributed_lock_fence set token = ?", Long.MAX_VALUE);
 		this.counter.run(FenceTests::increment);
 		assertThat(amount()).isEqualTo(2);
+	}
+
+	@Test
+	void formerHolderThatAnnouncesItselfLateDoesNotDisplaceItsSuccessor() {
+		this.counter.run(FenceTests::increment);
+		SQL.update("update distributed_lock_fence set holder = 7, token = ?", Long.MAX_VALUE);
+		DataSource source = spy(SOURCE);
+		runner(source).run((context) -> {
+			LockTemplate former = context.getBean(LockTemplate.class);
+			willAnswer((call) -> {
+				former.forceRelease(LOCK.key()).toCompletableFuture().join();
+				return call.callRealMethod();
+			}).given(source).getConnection();
+			assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> former.acquire(LOCK))
+				.withMessageContaining("before its code began");
+		});
+		assertThat(SQL.queryForObject("select holder from distributed_lock_fence", Long.class)).isEqualTo(7);
 	}
 
 	@Test
