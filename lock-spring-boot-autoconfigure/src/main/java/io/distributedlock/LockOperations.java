@@ -317,7 +317,8 @@ public interface LockOperations {
 	 * @param token the token, which stays the same
 	 * @param ttl the time, from 100 ms to the longest hold of the lock
 	 * @throws InvalidLockTokenException if the token does not hold this lock
-	 * @throws LockNotAcquiredException if another call uses the token
+	 * @throws LockNotAcquiredException if another call uses the token for the whole wait
+	 * time of the lock
 	 * @throws LockStoreException if the store refused a command or did not reply in time
 	 * @throws UnsupportedOperationException by default
 	 * @since 0.1.0

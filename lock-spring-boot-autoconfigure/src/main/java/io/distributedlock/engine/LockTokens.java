@@ -12,6 +12,7 @@ import java.util.concurrent.locks.LockSupport;
 import io.distributedlock.InvalidLockTokenException;
 import io.distributedlock.KeySpellings;
 import io.distributedlock.LockException;
+import io.distributedlock.LockHolder;
 import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
@@ -47,6 +48,11 @@ final class LockTokens {
 	private static final String EXTENDING = "-extending";
 
 	private static final long POLL_INTERVAL = Duration.ofMillis(5).toNanos();
+
+	/**
+	 * An action may take long, and the extension that waits for it is not urgent.
+	 */
+	private static final long SLOW_POLL_INTERVAL = Duration.ofMillis(50).toNanos();
 
 	private final LockStore store;
 
@@ -199,7 +205,7 @@ final class LockTokens {
 		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
 		LockSpec spec = KeySpellings.add(wanted.withMinHold(null), owner.formerKeys());
 		Duration ttl = QueueKey.of(spec, this.settings).ttl();
-		LeaseRequest useKey = takeUseKey(key, owner, ttl, "");
+		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", Duration.ZERO);
 		LeaseRequest request = useKey;
 		try {
 			// Again, as another use may have extended the token since
@@ -235,7 +241,10 @@ final class LockTokens {
 			return;
 		}
 		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
-		LeaseRequest useKey = takeUseKey(key, owner, options.ttl(), EXTENDING);
+		// A client that saves while it extends must not conclude that it has lost the
+		// lock
+		LeaseRequest useKey = takeUseKey(key, owner, options.ttl(), EXTENDING,
+				Objects.requireNonNullElse(spec.waitTime(), this.settings.waitTime()));
 		try {
 			extend(key, owner, ttl);
 		}
@@ -279,7 +288,11 @@ final class LockTokens {
 			.formatted(key));
 	}
 
-	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose) {
+	/**
+	 * Keep other uses out.
+	 * @param waitTime how long to wait for a use that is more than an extension
+	 */
+	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose, Duration waitTime) {
 		LeaseRequest request = new LeaseRequest(owner.useKey(), this.ownerTokens.next() + purpose, ttl);
 		long startedAt = this.clock.nanoTime();
 		try {
@@ -292,17 +305,28 @@ final class LockTokens {
 				Duration waited = Duration.ofNanos(this.clock.nanoTime() - startedAt);
 				// A quorum names the owner itself if it has granted an earlier request
 				boolean brief = busy.holder().endsWith(EXTENDING) || busy.holder().equals(request.owner());
-				if (!brief || waited.compareTo(this.settings.responseTimeout()) > 0) {
-					throw LockNotAcquiredException.refused(key, waited, "another call uses its lock token",
-							OwnerTokens.describe(busy.holder(), busy.heldFor()), null, List.of());
+				if (waited.compareTo(waitTime) >= 0
+						&& (!brief || waited.compareTo(this.settings.responseTimeout()) > 0)) {
+					throw inUse(key, owner, busy, waited);
 				}
-				LockSupport.parkNanos(POLL_INTERVAL);
+				LockSupport.parkNanos(brief ? POLL_INTERVAL : SLOW_POLL_INTERVAL);
+				if (Thread.currentThread().isInterrupted()) {
+					throw new LockInterruptedException(key);
+				}
 			}
 		}
 		catch (RuntimeException ex) {
 			this.releases.release(request, 0, ex instanceof LockStoreUnavailableException);
 			throw ex;
 		}
+	}
+
+	private static LockNotAcquiredException inUse(String key, TokenOwner owner, AcquireReply.Busy busy,
+			Duration waited) {
+		LockHolder user = OwnerTokens.describe(busy.holder(), busy.heldFor());
+		return LockNotAcquiredException.refused(key, waited, "another call uses its lock token", (user != null)
+				? new LockHolder(user.application(), user.host(), user.pid(), user.since(), owner.label()) : null, null,
+				List.of());
 	}
 
 	// The store is asked

@@ -93,9 +93,9 @@ public interface TransactionHooks {
 	boolean postponeRelease(Runnable release);
 
 	/**
-	 * Run an action if the open transaction of the current thread is rolled back, before
-	 * the releases that it has postponed.
-	 * @param action the action
+	 * Run an action if the open transaction of the current thread is rolled back, as a
+	 * whole or to an earlier savepoint, before the releases that it has postponed.
+	 * @param action the action, which may run more than once
 	 * @hidden
 	 */
 	@InternalApi

@@ -1,6 +1,7 @@
 package io.distributedlock.transaction;
 
 import java.util.Collection;
+import java.util.IdentityHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
@@ -260,6 +261,20 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	@Override
 	public void onRollback(Runnable action) {
 		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+			private final IdentityHashMap<Object, Boolean> laterSavepoints = new IdentityHashMap<>();
+
+			@Override
+			public void savepoint(Object savepoint) {
+				this.laterSavepoints.put(savepoint, true);
+			}
+
+			@Override
+			public void savepointRollback(Object savepoint) {
+				if (!this.laterSavepoints.containsKey(savepoint)) {
+					action.run();
+				}
+			}
 
 			@Override
 			public void afterCompletion(int status) {

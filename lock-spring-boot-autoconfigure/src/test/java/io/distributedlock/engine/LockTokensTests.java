@@ -11,6 +11,7 @@ import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockMode;
+import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
@@ -233,6 +234,29 @@ class LockTokensTests {
 			.given(this.store)
 			.acquire(any(), anyBoolean());
 		assertThat(this.locks.release(this.spec, token)).isEqualTo(ReleaseOutcome.RELEASED);
+	}
+
+	@Test
+	void extensionWaitsForAUseForTheWaitTime() {
+		LockToken token = token();
+		willReturn(CompletableFuture.completedStage(new AcquireReply.Busy("a@b/1:c#1", LONG, false)))
+			.willAnswer(AdditionalAnswers.delegatesTo(this.memory))
+			.given(this.store)
+			.acquire(any(), anyBoolean());
+		this.locks.extend(this.spec.withWaitTime(LONG), token, LONG.multipliedBy(2));
+		assertThat(this.memory.inspect(this.spec.key()).toCompletableFuture().join().remaining()).isGreaterThan(LONG);
+	}
+
+	@Test
+	void refusalOfASecondUseHasTheLabel() {
+		LockToken token = this.locks.execute(this.spec, (lease) -> lease.toLockToken(LONG, "Ann"));
+		LockSpec patient = this.spec.withWaitTime(Duration.ofMillis(20));
+		this.locks.execute(this.spec, token,
+				(lease) -> CompletableFuture
+					.runAsync(() -> assertThatExceptionOfType(LockNotAcquiredException.class)
+						.isThrownBy(() -> this.locks.extend(patient, token, LONG))
+						.satisfies((refusal) -> assertThat(refusal.getHolder().label()).isEqualTo("Ann")))
+					.join());
 	}
 
 	@Test

@@ -14,6 +14,9 @@ import io.distributedlock.transaction.Baskets.Item;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
@@ -98,6 +101,19 @@ class LockTokenTransactionTests extends AbstractJpaTests {
 		assertThat(this.locks.inspect(this.spec).held()).isFalse();
 		assertThatExceptionOfType(InvalidLockTokenException.class)
 			.isThrownBy(() -> this.locks.extend(this.spec, token, LONG));
+	}
+
+	@Test
+	void rollbackToASavepointReleasesOnlyTheTokensMadeSince() {
+		LockSpec later = LockSpec.of("item", 2);
+		new TransactionTemplate(new DataSourceTransactionManager(POOL)).executeWithoutResult((status) -> {
+			token();
+			Object savepoint = status.createSavepoint();
+			this.locks.execute(later, (lease) -> lease.toLockToken(LONG));
+			status.rollbackToSavepoint(savepoint);
+		});
+		assertThat(this.locks.inspect(this.spec).held()).isTrue();
+		assertThat(this.locks.inspect(later).held()).isFalse();
 	}
 
 	@Test
