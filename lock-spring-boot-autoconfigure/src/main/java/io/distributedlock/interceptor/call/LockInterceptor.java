@@ -2,14 +2,10 @@ package io.distributedlock.interceptor.call;
 
 import java.lang.reflect.Method;
 import java.util.List;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Future;
 import java.util.function.BiFunction;
-import java.util.function.Function;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
@@ -22,8 +18,6 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
 import io.distributedlock.internal.CompletionThreads;
-import io.distributedlock.internal.ReleasingFuture;
-import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing;
 import io.distributedlock.job.Jobs;
 import io.distributedlock.once.Marks;
@@ -34,7 +28,6 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.core.log.LogMessage;
 import org.springframework.util.Assert;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -43,8 +36,8 @@ import org.springframework.util.function.SingletonSupplier;
  * and releases the locks. All of this happens on the thread of the caller, with two
  * exceptions:
  * <ul>
- * <li>If the method returns an incomplete future, a {@link ReleasingFuture} takes the
- * locks over and releases them later.
+ * <li>If the method returns an incomplete future, {@link LateResults} releases the locks
+ * later.
  * <li>If it returns a publisher or is a suspending function, {@code PublisherExecution}
  * locks each subscription instead of the call.
  * </ul>
@@ -73,7 +66,7 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	private final boolean logContext;
 
-	private final Warnings warnings = new Warnings();
+	private final LateResults lateResults = new LateResults();
 
 	private final Executor completions = CompletionThreads.create();
 
@@ -126,7 +119,7 @@ public final class LockInterceptor implements MethodInterceptor {
 			return invocation.proceed();
 		}
 		LockedCall call = method.computeKeys(invocation);
-		if (method.result().kind() == LockedResult.Kind.PUBLISHER) {
+		if (!method.endsOnReturn() && method.result().kind() == LockedResult.Kind.PUBLISHER) {
 			Assert.state(this.publishers != null, "Publishers need Reactor");
 			return this.publishers.run(invocation, call);
 		}
@@ -154,41 +147,25 @@ public final class LockInterceptor implements MethodInterceptor {
 		catch (LockException ex) {
 			return handleFailure(steps.reasonToReport(ex), invocation, call);
 		}
+		LockedMethod method = call.method();
 		Object result;
 		try {
-			result = proceed(invocation, call.method(), leases);
+			method.passLeases(invocation, leases);
+			result = this.logContext ? MdcLogContext.proceed(invocation, leases) : invocation.proceed();
+			if (!method.endsOnReturn()) {
+				this.lateResults.awaitOrWarn(result, invocation, method, leases);
+			}
 			section.setResult(result);
 		}
 		catch (Throwable ex) {
 			steps.end(leases, null, ex);
 			throw ex;
 		}
-		boolean future = call.method().result().isFuture();
-		if (future && result instanceof CompletionStage<?> stage && !isDone(stage)) {
-			steps.leaveThread();
-			LockLeases all = LockLeases.of(leases);
-			return releaseAfter(stage, all, call, (failure) -> steps.endAsync(all, failure));
+		if (!method.endsOnReturn()) {
+			return LateResults.end(result, call, leases, steps);
 		}
-		steps.end(leases, future ? result : null, null);
+		steps.end(leases, null, null);
 		return result;
-	}
-
-	/**
-	 * Take the leases over from the current thread until the stage of the method has
-	 * ended.
-	 * @return the future for the caller
-	 */
-	private static <T extends @Nullable Object> CompletionStage<T> releaseAfter(CompletionStage<T> stage,
-			LockLeases leases, LockedCall call, Function<@Nullable Throwable, CompletionStage<?>> release) {
-		ReleasingFuture<T> future = new ReleasingFuture<>(stage);
-		leases.detach();
-		for (LockLease lease : leases) {
-			if (call.endsWhenLost(lease.key())) {
-				lease.onLost((lost) -> future.abort(LockedCall.lost(lost.key(), lost)));
-			}
-		}
-		future.completeAfter(stage, release);
-		return future;
 	}
 
 	private LockedMethod findMethod(MethodInvocation invocation) {
@@ -214,64 +191,6 @@ public final class LockInterceptor implements MethodInterceptor {
 				return CompletableFuture.failedFuture(ex);
 			}
 			throw ex;
-		}
-	}
-
-	private @Nullable Object proceed(MethodInvocation invocation, LockedMethod method, List<LockLease> leases)
-			throws Throwable {
-		method.passLeases(invocation, leases);
-		Object result = this.logContext ? MdcLogContext.proceed(invocation, leases) : invocation.proceed();
-		if (method.result().isFuture() && result instanceof Future<?> future
-				&& !(result instanceof CompletionStage<?>)) {
-			awaitEnd(future, leases);
-		}
-		if (result != null && method.result().isLateValue(result) && this.warnings.isFirst(invocation.getMethod())) {
-			logger.warn(("%s has returned a %s, which does its work when the lock is free again. Return its content, "
-					+ "such as a List, or lock the method that uses it.")
-				.formatted(LockedMethod.describe(invocation.getMethod()), result.getClass().getName()));
-		}
-		return result;
-	}
-
-	/**
-	 * Wait for the future of an {@code @Async} method that has no callbacks. Spring waits
-	 * for it on this thread, too. An interrupt does not stop the task, so it ends the
-	 * wait only if the locks are lost.
-	 */
-	private static void awaitEnd(Future<?> future, List<LockLease> leases) {
-		boolean interrupted = false;
-		try {
-			while (!future.isDone()) {
-				try {
-					future.get();
-					return;
-				}
-				catch (InterruptedException ex) {
-					interrupted = true;
-					if (!LockLeases.of(leases).isHeld()) {
-						future.cancel(true);
-						return;
-					}
-				}
-			}
-		}
-		catch (ExecutionException | CancellationException ex) {
-			logger.trace(LogMessage.format("Ended with %s", ex));
-		}
-		finally {
-			if (interrupted) {
-				Thread.currentThread().interrupt();
-			}
-		}
-	}
-
-	private static boolean isDone(CompletionStage<?> stage) {
-		try {
-			return stage instanceof Future<?> future && future.isDone();
-		}
-		catch (UnsupportedOperationException ex) {
-			// A minimal stage does not support this method
-			return false;
 		}
 	}
 

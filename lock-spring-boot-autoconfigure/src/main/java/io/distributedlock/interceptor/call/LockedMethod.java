@@ -35,6 +35,8 @@ public final class LockedMethod {
 
 	private final LockedResult result;
 
+	private final boolean endsOnReturn;
+
 	private final boolean job;
 
 	private final boolean once;
@@ -58,6 +60,7 @@ public final class LockedMethod {
 		this.definitions = definitions;
 		this.leaseParameter = (leaseParameter != null) ? new LeaseParameter(leaseParameter) : null;
 		this.result = result;
+		this.endsOnReturn = result.kind() == LockedResult.Kind.VALUE && result.late() == null;
 		this.job = definitions.stream().anyMatch((definition) -> definition.job() != null);
 		this.once = definitions.stream().anyMatch((definition) -> definition.onceFor() != null);
 		this.problem = problem;
@@ -84,6 +87,13 @@ public final class LockedMethod {
 
 	public LockedResult result() {
 		return this.result;
+	}
+
+	/**
+	 * Return whether the declared type of the result rules out any work after the return.
+	 */
+	boolean endsOnReturn() {
+		return this.endsOnReturn;
 	}
 
 	public boolean isJob() {
