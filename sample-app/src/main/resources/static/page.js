@@ -86,7 +86,8 @@ function showResult(result, outcome, verdict, facts, tickets) {
   result.classList.toggle('good', outcome === 'good');
   result.classList.toggle('bad', outcome === 'bad');
   result.querySelector('.verdict').textContent = verdict;
-  result.querySelector('.facts').textContent = facts;
+  // A line breaks between two facts rather than inside one
+  result.querySelector('.facts').replaceChildren(...facts.split(/(?<= ·) /).flatMap((fact) => [element('span', fact), ' ']));
   result.querySelector('.tickets')?.replaceChildren(...tickets.map((ticket) => element('span', '', { class: ticket })));
 }
 
@@ -411,8 +412,8 @@ byId('fail-over').addEventListener('click', () => whileBusy([byId('fail-over')],
     try {
       const { confirmed, balance } = await send('POST', `wallet/failover?fenced=${fenced}`);
       const exact = confirmed === balance;
-      showResult(result, exact ? 'good' : 'bad', exact ? 'The first deposit was refused' : `${confirmed - balance} lost`,
-        `${confirmed} confirmed · balance ${balance}`);
+      showResult(result, exact ? 'good' : 'bad', exact ? 'Nothing lost' : `${confirmed - balance} lost`,
+        `${exact ? 'first deposit refused · ' : ''}${confirmed} confirmed · balance ${balance}`);
     }
     catch (error) {
       showResult(result, 'bad', 'No deposits', reason(error));
