@@ -18,6 +18,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockMode;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import jakarta.annotation.PostConstruct;
@@ -119,6 +120,13 @@ class SelfCallsTests {
 	@Test
 	void lockThatTheCodeTakesCounts() {
 		assertCalls(InCode.class, "otherName > pay", "before > pay", "after > pay", "sometimes > pay");
+	}
+
+	@Test
+	void callerMustHoldTheLockWithTheSafeguardsOfTheCallee() {
+		assertCalls(Safeguards.class, "plain > once (onceFor)", "plain > fenced (fenced)",
+				"otherKeyFenced > fenced (fenced)", "proceeding > pay (onStoreFailure)", "inCode > once (onceFor)",
+				"inCode > fenced (fenced)");
 	}
 
 	@Test
@@ -710,6 +718,74 @@ class SelfCallsTests {
 		@DistributedLock(name = "order", key = "#id")
 		void stored(long id) {
 			this.task = () -> pay(id);
+		}
+
+	}
+
+	static class Safeguards extends Orders {
+
+		LockOperations locks;
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "10s")
+		void once(long id) {
+		}
+
+		@DistributedLock(name = "order", key = "#id", fenced = true)
+		void fenced(long id) {
+		}
+
+		@DistributedLock(name = "order", key = "#id")
+		void plain(long id) {
+			once(id);
+			fenced(id);
+		}
+
+		@DistributedLock(name = "order", key = "#id", fenced = true, onceFor = "10s")
+		void both(long id) {
+			once(id);
+			fenced(id);
+			plain(id);
+		}
+
+		@DistributedLock(name = "order", key = "#id")
+		@DistributedLock(name = "order", key = "#other", fenced = true)
+		void otherKeyFenced(long id, long other) {
+			fenced(id);
+		}
+
+		@DistributedLock(name = "order", key = "#id", onStoreFailure = OnStoreFailure.PROCEED_UNLOCKED)
+		void proceeding(long id) {
+			pay(id);
+		}
+
+		@DistributedLock(name = "order", key = "#id", onStoreFailure = OnStoreFailure.PROCEED_UNLOCKED)
+		@DistributedLock(name = "customer")
+		void strictestApplies(long id) {
+			pay(id);
+			proceeding(id);
+		}
+
+		void inCode(long id) {
+			try (LockLease lease = this.locks.acquire(LockSpec.of("order", id))) {
+				once(id);
+				fenced(id);
+			}
+		}
+
+		void fencedInCode(long id) {
+			try (LockLease lease = this.locks.acquire(LockSpec.of("order", id).withFenced(true).withFair(true))) {
+				fenced(id);
+			}
+		}
+
+		void unknownInCode(long id, LockSpec spec) {
+			try (LockLease lease = this.locks.acquire(spec)) {
+				fenced(id);
+			}
+		}
+
+		final void onProxy(long id) {
+			once(id);
 		}
 
 	}

@@ -15,7 +15,7 @@ import org.springframework.boot.test.system.CapturedOutput;
 final class StartWarnings {
 
 	private static final Pattern SELF_CALL = Pattern.compile(
-			"(?:(constructor) of \\S+|\\.([\\w$]+)\\([^)]*\\)) calls \\S+\\.([\\w$]+)\\([^)]*\\) without its lock");
+			"(?:(constructor) of \\S+|\\.([\\w$]+)\\([^)]*\\)) calls \\S+\\.([\\w$]+)\\([^)]*\\) without its (?:lock|'(\\w+)')");
 
 	private StartWarnings() {
 	}
@@ -43,12 +43,14 @@ final class StartWarnings {
 	}
 
 	/**
-	 * Return the self-calls that the checks report, each as {@code caller > callee}.
+	 * Return the self-calls that the checks report, each as {@code caller > callee},
+	 * followed by the attribute if only that is bypassed.
 	 */
 	static List<String> selfCalls(CapturedOutput output, Class<?>... types) {
 		return SELF_CALL.matcher(of(output, types))
 			.results()
-			.map((call) -> ((call.group(1) != null) ? call.group(1) : call.group(2)) + " > " + call.group(3))
+			.map((call) -> ((call.group(1) != null) ? call.group(1) : call.group(2)) + " > " + call.group(3)
+					+ ((call.group(4) != null) ? " (" + call.group(4) + ")" : ""))
 			.toList();
 	}
 

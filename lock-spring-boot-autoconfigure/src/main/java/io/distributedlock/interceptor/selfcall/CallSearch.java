@@ -72,7 +72,7 @@ final class CallSearch {
 
 	private final Set<String> runningClasses = new HashSet<>();
 
-	private final Map<List<Executable>, SelfCall> found = new LinkedHashMap<>();
+	private final Map<List<Object>, SelfCall> found = new LinkedHashMap<>();
 
 	private final Set<Class<?>> types = new LinkedHashSet<>();
 
@@ -243,11 +243,20 @@ final class CallSearch {
 		if (method == null) {
 			return call.member().isConstructor() ? this.classes.find(call.member().owner(), call.member()) : null;
 		}
-		for (LockDefinition lock : this.bean.locks().apply(method)) {
+		List<LockDefinition> locks = this.bean.locks().apply(method);
+		for (LockDefinition lock : locks) {
 			if (!caller.held().include(lock, method, call.arguments())) {
 				this.found.putIfAbsent(List.of(caller.entry(), method),
-						new SelfCall(caller.entry(), method, lock.spec().name(), caller.place()));
+						new SelfCall(caller.entry(), method, lock.spec().name(), null, caller.place()));
 				return null;
+			}
+		}
+		for (LockDefinition lock : locks) {
+			for (Safeguard safeguard : Safeguard.values()) {
+				if (safeguard.isOf(lock, locks) && !caller.held().include(safeguard, lock, method, call.arguments())) {
+					this.found.putIfAbsent(List.of(caller.entry(), method, safeguard),
+							new SelfCall(caller.entry(), method, lock.spec().name(), safeguard, caller.place()));
+				}
 			}
 		}
 		// An entry is checked by itself, but not with the callbacks of this caller
@@ -337,9 +346,11 @@ final class CallSearch {
 	 * @param caller the entry from which it is reached
 	 * @param callee the locked method
 	 * @param lock the name of the lock that is not taken
+	 * @param safeguard what the lock of the caller lacks, or null if it has no such lock
 	 * @param place where the call is
 	 */
-	record SelfCall(Executable caller, Method callee, String lock, StackTraceElement place) {
+	record SelfCall(Executable caller, Method callee, String lock, @Nullable Safeguard safeguard,
+			StackTraceElement place) {
 	}
 
 	private record Caller(Executable entry, HeldLocks held, StackTraceElement place) {

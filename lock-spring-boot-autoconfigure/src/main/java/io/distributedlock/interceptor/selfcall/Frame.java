@@ -212,6 +212,9 @@ final class Frame {
 		Value first = arguments.get(0);
 		String name = method.name();
 		if (method.owner().equals("io/distributedlock/LockSpec")) {
+			if (name.equals("withFenced") && first instanceof Value.Spec spec) {
+				return new Value.Spec(spec.name(), true);
+			}
 			return (opcode != Opcodes.INVOKESTATIC) ? first : spec(name, first);
 		}
 		if (method.owner().startsWith("java/") || method.owner().startsWith("kotlin/")) {
@@ -230,9 +233,10 @@ final class Frame {
 
 	private static Value spec(String factory, Value first) {
 		if (factory.equals("ofKey")) {
-			return new Value.Spec("");
+			return new Value.Spec("", false);
 		}
-		return first.text().matches("'[\\w.-]+'") ? new Value.Spec(first.text().replace("'", "")) : Values.UNKNOWN;
+		return first.text().matches("'[\\w.-]+'") ? new Value.Spec(first.text().replace("'", ""), false)
+				: Values.UNKNOWN;
 	}
 
 	private Call call(Instruction instruction, Member member, List<Value> arguments) {

@@ -2,11 +2,13 @@ package io.distributedlock.interceptor.selfcall;
 
 import java.lang.reflect.Method;
 import java.util.Collection;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.key.KeyShape;
@@ -16,22 +18,34 @@ import io.distributedlock.interceptor.key.LockKeyExpression;
  * The locks that are held at a point of the code.
  *
  * @param annotated the keys that the proxy has locked, with their permits
+ * @param safeguarded those of these keys that have each safeguard
  * @param acquired the specifications that the code has given to {@code LockOperations}
  */
-record HeldLocks(Map<String, Integer> annotated, Set<Value> acquired) {
+record HeldLocks(Map<String, Integer> annotated, Map<Safeguard, Set<String>> safeguarded, Set<Value> acquired) {
 
-	static final HeldLocks NONE = new HeldLocks(Map.of(), Set.of());
+	static final HeldLocks NONE = new HeldLocks(Map.of(), Map.of(), Set.of());
 
-	static final HeldLocks ALL = NONE.and(Set.of(Values.UNKNOWN));
+	private static final Value PROXY = new Value.Mark("proxy");
+
+	/**
+	 * For code whose calls on {@code this} do pass through the proxy.
+	 */
+	static final HeldLocks ALL = NONE.and(Set.of(PROXY));
 
 	static HeldLocks of(List<LockDefinition> locks, Method method, List<Value> arguments) {
 		Map<String, Integer> annotated = new HashMap<>();
+		Map<Safeguard, Set<String>> safeguarded = new EnumMap<>(Safeguard.class);
 		for (LockDefinition lock : locks) {
 			for (String key : keys(lock, method, arguments)) {
 				annotated.merge(key, lock.spec().permits(), Math::min);
+				for (Safeguard safeguard : Safeguard.values()) {
+					if (safeguard.isOf(lock, locks)) {
+						safeguarded.computeIfAbsent(safeguard, (each) -> new HashSet<>()).add(key);
+					}
+				}
 			}
 		}
-		return new HeldLocks(annotated, Set.of());
+		return new HeldLocks(annotated, safeguarded, Set.of());
 	}
 
 	HeldLocks and(Collection<Value> specs) {
@@ -40,7 +54,7 @@ record HeldLocks(Map<String, Integer> annotated, Set<Value> acquired) {
 		}
 		Set<Value> acquired = new HashSet<>(this.acquired);
 		acquired.addAll(specs);
-		return new HeldLocks(this.annotated, acquired);
+		return new HeldLocks(this.annotated, this.safeguarded, acquired);
 	}
 
 	/**
@@ -53,15 +67,32 @@ record HeldLocks(Map<String, Integer> annotated, Set<Value> acquired) {
 	 * @return whether the lock is held, for no more callers than it admits
 	 */
 	boolean include(LockDefinition lock, Method method, List<Value> arguments) {
-		for (Value each : this.acquired) {
-			if (!(each instanceof Value.Spec spec) || spec.name().equals(nameOf(lock))) {
-				return true;
-			}
-		}
-		int permits = lock.spec().permits();
-		return keys(lock, method, arguments).stream()
-			.allMatch((key) -> includes(key, permits) || (key.endsWith(KeyShape.ELEMENT)
-					&& includes(key.substring(0, key.length() - KeyShape.ELEMENT.length()), permits)));
+		return this.acquired.stream().anyMatch((spec) -> mayBe(spec, lock))
+				|| areAll(keys(lock, method, arguments), (key) -> includes(key, lock.spec().permits()));
+	}
+
+	/**
+	 * Return whether a lock that is held has a safeguard.
+	 * @param safeguard the safeguard
+	 * @param lock the lock of the method that is called
+	 * @param method that method
+	 * @param arguments its receiver and arguments
+	 * @return whether it has
+	 */
+	boolean include(Safeguard safeguard, LockDefinition lock, Method method, List<Value> arguments) {
+		return this.acquired.contains(PROXY)
+				|| this.acquired.stream().anyMatch((spec) -> mayBe(spec, lock) && safeguard.mayBeOf(spec))
+				|| areAll(keys(lock, method, arguments), this.safeguarded.getOrDefault(safeguard, Set.of())::contains);
+	}
+
+	private static boolean mayBe(Value spec, LockDefinition lock) {
+		return !(spec instanceof Value.Spec known) || known.name().equals(nameOf(lock));
+	}
+
+	private static boolean areAll(List<String> keys, Predicate<String> held) {
+		return keys.stream()
+			.allMatch((key) -> held.test(key) || (key.endsWith(KeyShape.ELEMENT)
+					&& held.test(key.substring(0, key.length() - KeyShape.ELEMENT.length()))));
 	}
 
 	private boolean includes(String key, int permits) {

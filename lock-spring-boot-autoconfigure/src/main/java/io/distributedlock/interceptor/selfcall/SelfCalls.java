@@ -66,6 +66,15 @@ public final class SelfCalls {
 	private static void warn(SelfCall call) {
 		String caller = (call.caller() instanceof Method method) ? LockedMethod.describe(method)
 				: "A constructor of " + call.caller().getName();
+		Safeguard safeguard = call.safeguard();
+		if (safeguard != null) {
+			logger.warn(("%s calls %s without its '%s': a call on 'this' bypasses the proxy, and the caller holds lock "
+					+ "'%s' without that setting. The call is at %s. Move the locked method to another bean, or give "
+					+ "the caller the same annotation.")
+				.formatted(caller, LockedMethod.describe(call.callee()), safeguard.attribute(), call.lock(),
+						call.place()));
+			return;
+		}
 		logger.warn(("%s calls %s without its lock '%s': a call on 'this' bypasses the proxy, and the caller is not "
 				+ "known to hold that lock with the same key and mode. The call is at %s. Move the locked method to "
 				+ "another bean, give the caller the same lock, or take it with LockOperations.")

@@ -83,8 +83,9 @@ sealed interface Value {
 	 * A {@code LockSpec}.
 	 *
 	 * @param name the name of its lock, empty if it has none
+	 * @param fenced whether {@code withFenced} was called
 	 */
-	record Spec(String name) implements Value {
+	record Spec(String name, boolean fenced) implements Value {
 	}
 
 	/**
