@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.support.StaticListableBeanFactory;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -188,7 +189,9 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	@Override
 	public @Nullable Runnable fence(LockLease lease, BooleanSupplier applies) {
-		return this.fences.forLock(lease.key()).announce(lease, applies);
+		MethodInvocation invocation = invocation();
+		TransactionDefinition own = (invocation != null) ? this.ownTransactions.definition(invocation) : null;
+		return this.fences.forLock(lease.key()).announce(lease, applies, own != null && own.isReadOnly());
 	}
 
 	@Override

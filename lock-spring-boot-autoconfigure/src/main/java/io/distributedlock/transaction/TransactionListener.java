@@ -37,7 +37,7 @@ record TransactionListener(Object manager, ThreadFences fences) implements Trans
 			TransactionLocks.current(this.manager, ofThread ? transaction : null);
 			Fences used = this.fences.ifUsed();
 			if (used != null && ofThread) {
-				used.afterBegin(this.manager);
+				used.afterBegin(this.manager, transaction.isReadOnly());
 			}
 		}
 	}

@@ -96,9 +96,10 @@ public final class Fences {
 	 * Announce the holder of a lease in each database, unless that is done already.
 	 * @param lease the lease
 	 * @param applies whether the transactions of the thread still run under the lease
+	 * @param readOnly whether the locked method declares that it only reads
 	 * @return an action for the end of the locked code, or null
 	 */
-	public @Nullable Runnable announce(LockLease lease, BooleanSupplier applies) {
+	public @Nullable Runnable announce(LockLease lease, BooleanSupplier applies, boolean readOnly) {
 		if (find(lease.key()) != null) {
 			return null;
 		}
@@ -110,34 +111,60 @@ public final class Fences {
 			this.threads.set(thread);
 		}
 		thread.add(fence);
-		return requireTransaction(thread, lease);
+		return requireTransaction(thread, lease, readOnly);
 	}
 
 	/**
 	 * Statements outside a transaction cannot be seen, so their only sign is locked code
-	 * that ends without having begun one.
+	 * that ends without having begun one in which it could write.
 	 */
-	private @Nullable Runnable requireTransaction(OfThread thread, LockLease lease) {
+	private @Nullable Runnable requireTransaction(OfThread thread, LockLease lease, boolean readOnly) {
 		int before = thread.transactions.get();
-		String problem = "its code has ended without a transaction, so nothing that it wrote was checked. Add "
-				+ "@Transactional to the locked method, or use a TransactionTemplate inside the lock.";
+		int writableBefore = thread.writableTransactions.get();
 		LockedSection section = LockedSection.current();
-		if (section != null && section.origin() == LockedSection.Origin.SCOPED) {
-			section.setResultCheck(() -> {
-				if (thread.transactions.get() == before) {
-					throw refusal(lease.key(), problem);
+		boolean scoped = section != null && section.origin() == LockedSection.Origin.SCOPED;
+		Runnable check = () -> {
+			if (thread.transactions.get() != before) {
+				if (!readOnly && thread.writableTransactions.get() == writableBefore) {
+					warnOfReadOnlyTransactions(lease);
 				}
-			});
-			return null;
-		}
-		// A release must not throw an exception
-		return () -> {
-			if (thread.transactions.get() == before && this.warnings.isFirst(lease.name())) {
-				logger.warn(("Lock '%s' is fenced, but was released without a transaction, so nothing that its holder "
-						+ "wrote was checked. Use a TransactionTemplate inside the lock. This is reported once.")
-					.formatted(LockException.printable(lease.key())));
+			}
+			else if (scoped) {
+				throw refusal(lease.key(),
+						"its code has ended without a transaction. Whatever it wrote was not "
+								+ "checked, and stays committed. Add @Transactional to the locked method, or use a "
+								+ "TransactionTemplate on each path through the lock.");
+			}
+			else {
+				// A release must not throw an exception
+				warnOfRelease(lease);
 			}
 		};
+		if (section != null && scoped) {
+			section.setResultCheck(check);
+			return null;
+		}
+		return check;
+	}
+
+	/**
+	 * Only warns, as the code may have found nothing to write.
+	 */
+	private void warnOfReadOnlyTransactions(LockLease lease) {
+		if (this.warnings.isFirst("read-only " + lease.name())) {
+			logger.warn(("Lock '%s' is fenced, but its code has run only read-only transactions. If it wrote with "
+					+ "auto-commit, that was not checked. Add @Transactional to the locked method, or read and write "
+					+ "in one TransactionTemplate. This is reported once.")
+				.formatted(LockException.printable(lease.key())));
+		}
+	}
+
+	private void warnOfRelease(LockLease lease) {
+		if (this.warnings.isFirst(lease.name())) {
+			logger.warn(("Lock '%s' is fenced, but was released without a transaction, so nothing that its holder "
+					+ "wrote was checked. Use a TransactionTemplate inside the lock. This is reported once.")
+				.formatted(LockException.printable(lease.key())));
+		}
 	}
 
 	private @Nullable Fence find(String key) {
@@ -149,11 +176,15 @@ public final class Fences {
 	/**
 	 * Record that the current thread has begun a transaction.
 	 * @param manager its manager
+	 * @param readOnly whether it is read-only
 	 */
-	public void afterBegin(Object manager) {
+	public void afterBegin(Object manager, boolean readOnly) {
 		OfThread thread = this.threads.get();
 		if (thread != null && this.sources.containsKey(manager)) {
 			thread.transactions.incrementAndGet();
+			if (!readOnly) {
+				thread.writableTransactions.incrementAndGet();
+			}
 		}
 	}
 
@@ -194,6 +225,8 @@ public final class Fences {
 		private int purgeSize;
 
 		private final AtomicInteger transactions = new AtomicInteger();
+
+		private final AtomicInteger writableTransactions = new AtomicInteger();
 
 		private void add(Fence fence) {
 			if (this.fences.size() >= this.purgeSize) {

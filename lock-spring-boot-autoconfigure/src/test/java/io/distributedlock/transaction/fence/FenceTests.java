@@ -241,12 +241,36 @@ class FenceTests {
 	@Test
 	void codeWithoutATransactionFails(CapturedOutput output) {
 		assertThatIllegalStateException().isThrownBy(this.counter::runWithoutTransaction)
-			.withMessageContainingAll("'counter::1'", "@Transactional");
+			.withMessageContainingAll("'counter::1'", "@Transactional", "stays committed");
 		assertThatIllegalStateException().isThrownBy(() -> this.locks.execute(LOCK, (lease) -> "done"))
 			.withMessageContaining("without a transaction");
 		assertThat(shared.getBean(TestLocks.class).isHeld(LOCK.key())).isFalse();
 		this.locks.acquire(LOCK.withName("unused")).release();
 		assertThat(output).contains("was released without a transaction");
+	}
+
+	@Test
+	void readOnlyTransactionDoesNotHideAWriteWithAutoCommit(CapturedOutput output) {
+		TransactionTemplate readOnly = new TransactionTemplate(this.transaction.getTransactionManager());
+		readOnly.setReadOnly(true);
+		Runnable work = () -> {
+			readOnly.executeWithoutResult((status) -> amount());
+			increment();
+		};
+		this.counter.read();
+		this.counter.run(FenceTests::increment);
+		assertThat(output).doesNotContain("only read-only transactions");
+		for (int i = 0; i < 2; i++) {
+			this.locks.execute(LockSpec.of("scoped").withFenced(true), (lease) -> {
+				work.run();
+				return "done";
+			});
+		}
+		try (LockLease lease = this.locks.acquire(LockSpec.of("leased").withFenced(true))) {
+			work.run();
+		}
+		assertThat(output).containsOnlyOnce("'scoped' is fenced, but its code has run only read-only transactions")
+			.contains("'leased' is fenced, but its code has run only read-only transactions");
 	}
 
 	@Test
@@ -552,6 +576,11 @@ class FenceTests {
 
 		@DistributedLock(name = "counter", key = "1", fenced = true)
 		void runWithoutTransaction() {
+		}
+
+		@DistributedLock(name = "counter", key = "1", fenced = true)
+		@Transactional(readOnly = true)
+		void read() {
 		}
 
 	}
