@@ -117,8 +117,8 @@ class LockAnnotationParserTests {
 			.filteredOn((attribute) -> attribute.getDefaultValue()
 				.equals(ReflectionUtils.invokeMethod(attribute, annotation)))
 			.extracting(Method::getName)
-			.as("tested here and by LockInterceptorTests and LockPoliciesTests")
-			.containsExactlyInAnyOrder("key", "mode", "onContention", "fallback");
+			.as("tested here and by LockInterceptorTests, LockPoliciesTests, OnceForTests and FenceTests")
+			.containsExactlyInAnyOrder("key", "mode", "onContention", "fallback", "onceFor", "fenced");
 	}
 
 	@Test
