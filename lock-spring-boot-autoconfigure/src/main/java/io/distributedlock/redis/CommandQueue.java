@@ -47,9 +47,10 @@ final class CommandQueue {
 	private static final int BIG_SHARED_CALL = 64;
 
 	/**
-	 * Fewer commands are not worth a call between two replies.
+	 * Fewer commands are not worth a call between two replies, as Spring Boot observes
+	 * each call.
 	 */
-	private static final int EARLY_CALL = 6;
+	private static final int EARLY_CALL = 12;
 
 	/**
 	 * So many calls keep Redis busy. Under heavier load they grow instead, which is

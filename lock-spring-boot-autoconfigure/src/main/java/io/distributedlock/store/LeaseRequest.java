@@ -86,15 +86,15 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	 * @return the number, as {@link #permits()} returns it
 	 */
 	public static int permits(String owner) {
-		int mark = owner.lastIndexOf('~');
-		if (mark < 0) {
+		// Every command asks this, and the JDK searches much faster forwards
+		if (owner.indexOf('~') < 0) {
 			return EXCLUSIVE;
 		}
 		Matcher shared = SHARED.matcher(owner);
 		if (!shared.matches()) {
 			return EXCLUSIVE;
 		}
-		return (mark == owner.length() - 1) ? Integer.MAX_VALUE : Integer.parseInt(shared.group(1));
+		return owner.endsWith("~") ? Integer.MAX_VALUE : Integer.parseInt(shared.group(1));
 	}
 
 	/**

@@ -45,8 +45,8 @@ class CommandQueueTests {
 	@Test
 	void commandsAreSentBetweenRepliesOnceTheyAreWorthACall() {
 		this.queue.callStarted(20);
-		List<LockCommand> commands = addBetweenReplies(14);
-		assertThat(this.calls).extracting(List::size).containsExactly(6, 6);
+		List<LockCommand> commands = addBetweenReplies(26);
+		assertThat(this.calls).extracting(List::size).containsExactly(12, 12);
 		runTasks();
 		assertThat(this.calls.stream().flatMap(List::stream)).containsExactlyElementsOf(commands);
 	}
