@@ -166,6 +166,11 @@ final class HeldLease implements LockHold, Holding {
 	 */
 	private volatile boolean transferred;
 
+	/**
+	 * The contender of this lease, if it has got an answer while the lease was ending.
+	 */
+	private volatile @Nullable Contender answeredLate;
+
 	private boolean auxiliary;
 
 	/**
@@ -496,6 +501,14 @@ final class HeldLease implements LockHold, Holding {
 
 	boolean hasOtherEntries() {
 		return this.entries > 1;
+	}
+
+	@Nullable Contender answeredLate() {
+		return this.answeredLate;
+	}
+
+	void setAnsweredLate(Contender contender) {
+		this.answeredLate = contender;
 	}
 
 	boolean isTransferred() {

@@ -515,6 +515,12 @@ final class Leases {
 			});
 		}
 		this.queues.forget(lease);
+		Contender late = lease.answeredLate();
+		if (late != null) {
+			// The store may have granted the lock again right after the release
+			this.backgroundReleases.releaseLate(late.request(), late.restOfMinHold(this.clock.nanoTime()),
+					late.isBroken());
+		}
 		if (ending == Ending.RELEASED) {
 			this.queues.requestReleasedPermit(lease.queueKey());
 		}

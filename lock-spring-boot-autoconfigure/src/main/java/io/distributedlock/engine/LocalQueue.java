@@ -263,8 +263,17 @@ final class LocalQueue {
 		return (this.lease != null && this.lease.owner().equals(owner)) ? this.lease : null;
 	}
 
-	boolean uses(Contender other) {
-		return other.waiter() != null || leaseOf(other.request().owner()) != null;
+	/**
+	 * Record that a contender has got an answer after its grant.
+	 * @return whether a release of its holder will follow that answer
+	 */
+	boolean answeredAfterGrant(Contender winner) {
+		HeldLease held = leaseOf(winner.request().owner());
+		if (held != null && held.hasEnded()) {
+			// Its release may have been sent before the store read the question
+			held.setAnsweredLate(winner);
+		}
+		return winner.waiter() != null || held != null;
 	}
 
 	/**

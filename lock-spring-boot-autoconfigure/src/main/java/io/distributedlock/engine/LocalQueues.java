@@ -293,10 +293,11 @@ final class LocalQueues {
 	}
 
 	/**
-	 * Return whether a contender still asks for its queue, or a thread has its lease.
+	 * Record that a contender has got an answer after its grant.
+	 * @return whether it still asks for its queue, or a thread has its lease
 	 */
-	boolean isInUse(Contender contender) {
-		return Boolean.TRUE.equals(visit(contender.queueKey(), (queue) -> queue.uses(contender)));
+	boolean answeredAfterGrant(Contender contender) {
+		return Boolean.TRUE.equals(visit(contender.queueKey(), (queue) -> queue.answeredAfterGrant(contender)));
 	}
 
 	@Nullable Contender contenderFor(Waiter waiter) {

@@ -429,7 +429,7 @@ final class Waits implements Contenders.Listener {
 
 	@Override
 	public boolean answeredAfterGrant(Contender contender, boolean busy) {
-		boolean used = this.queues.isInUse(contender);
+		boolean used = this.queues.answeredAfterGrant(contender);
 		if (used && busy) {
 			this.watch.checkOwner(contender.queueKey(), contender.request().owner(), LeaseWatch.NOT_THE_HOLDER);
 		}

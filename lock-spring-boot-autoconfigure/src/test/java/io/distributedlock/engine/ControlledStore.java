@@ -101,6 +101,12 @@ final class ControlledStore implements LockStore {
 	volatile Fate release = Fate.PASS;
 
 	/**
+	 * Runs after a release has met its fate, and before its caller goes on.
+	 */
+	volatile Runnable afterRelease = () -> {
+	};
+
+	/**
 	 * The fate of the messages that tell an owner of its turn.
 	 */
 	volatile Fate message = Fate.PASS;
@@ -174,6 +180,7 @@ final class ControlledStore implements LockStore {
 		}
 		finally {
 			this.releases.incrementAndGet();
+			this.afterRelease.run();
 		}
 	}
 

@@ -214,6 +214,17 @@ class HandOverTests {
 		assertThatTheQueueEmpties();
 	}
 
+	@Test
+	void questionThatIsGrantedWhileTheHolderReleasesLeavesNothingBehind() throws Exception {
+		Future<LockLease> waiter = waitWithAQuestionUnderWay();
+		this.store.locks.release(OTHER);
+		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
+		this.store.afterRelease = this.store::answerAll;
+		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
+		await().until(() -> this.store.releases.get() > 1);
+		assertThat(this.store.holder("k")).isNull();
+	}
+
 	/**
 	 * A waiter asks again, gets in by a message, and leaves before the store has read the
 	 * question.
