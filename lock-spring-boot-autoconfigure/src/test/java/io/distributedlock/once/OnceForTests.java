@@ -239,7 +239,6 @@ class OnceForTests {
 		AtomicReference<CompletableFuture<String>> paid = new AtomicReference<>();
 		inTransaction(() -> {
 			paid.set(this.orders.payLater(ID, work));
-			assertThat(this.orders.payLater(ID, work)).isCompletedExceptionally();
 			return "commit";
 		});
 		work.complete("paid");

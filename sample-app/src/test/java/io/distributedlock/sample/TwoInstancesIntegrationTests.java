@@ -13,6 +13,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -21,6 +22,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Two instances of the sample exclude each other, and other programs that lock the same
  * key in Redis.
  */
+@Tag("full")
 class TwoInstancesIntegrationTests {
 
 	private static final Duration WAIT_TIME = Duration.ofSeconds(2);

@@ -51,6 +51,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
+@Tag("full")
 class RedlockVotesIntegrationTests {
 
 	private static final Duration DELAY = Duration.ofMillis(300);
@@ -636,7 +637,6 @@ class RedlockVotesIntegrationTests {
 	 * The store remembers the owner for the extended time.
 	 */
 	@Test
-	@Tag("full")
 	void extendedLockIsNotForgottenAmongManyOthers() {
 		LeaseRequest brief = new LeaseRequest("k", REQUEST.owner(), Duration.ofMillis(300));
 		Granted granted = (Granted) acquire(brief);
