@@ -2,8 +2,6 @@ package io.distributedlock;
 
 import java.io.Serializable;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Base64;
@@ -86,13 +84,7 @@ public final class LockToken implements Serializable {
 	 */
 	@InternalApi
 	public String hash(String key) {
-		try {
-			return encode(
-					MessageDigest.getInstance("SHA-256").digest((this.text + key).getBytes(StandardCharsets.UTF_8)));
-		}
-		catch (NoSuchAlgorithmException ex) {
-			throw new IllegalStateException("Every JVM must have SHA-256", ex);
-		}
+		return encode(Hashes.sha256((this.text + key).getBytes(StandardCharsets.UTF_8)));
 	}
 
 	private static String encode(byte[] bytes) {

@@ -1,11 +1,10 @@
 package io.distributedlock.once;
 
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.HexFormat;
 
+import io.distributedlock.Hashes;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockSpec;
 
@@ -67,13 +66,7 @@ public final class OnceFor {
 	}
 
 	private static String hash(String key) {
-		try {
-			return HexFormat.of()
-				.formatHex(MessageDigest.getInstance("SHA-256").digest(key.getBytes(StandardCharsets.UTF_8)));
-		}
-		catch (NoSuchAlgorithmException ex) {
-			throw new IllegalStateException(ex);
-		}
+		return HexFormat.of().formatHex(Hashes.sha256(key.getBytes(StandardCharsets.UTF_8)));
 	}
 
 	/**

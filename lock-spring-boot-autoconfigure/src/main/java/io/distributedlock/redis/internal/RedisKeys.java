@@ -2,13 +2,12 @@ package io.distributedlock.redis.internal;
 
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HexFormat;
 import java.util.regex.Pattern;
 
+import io.distributedlock.Hashes;
 import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;
 
@@ -200,7 +199,7 @@ public final class RedisKeys {
 			return encoded;
 		}
 		int end = KEPT_LENGTH - (Character.isHighSurrogate(encoded.charAt(KEPT_LENGTH - 1)) ? 1 : 0);
-		return encoded.substring(0, end) + HASH + HexFormat.of().formatHex(sha256(utf8));
+		return encoded.substring(0, end) + HASH + HexFormat.of().formatHex(Hashes.sha256(utf8));
 	}
 
 	private static boolean isSafe(String key) {
@@ -263,15 +262,6 @@ public final class RedisKeys {
 			}
 		}
 		return key.toString();
-	}
-
-	private static byte[] sha256(byte[] bytes) {
-		try {
-			return MessageDigest.getInstance("SHA-256").digest(bytes);
-		}
-		catch (NoSuchAlgorithmException ex) {
-			throw new IllegalStateException(ex);
-		}
 	}
 
 }

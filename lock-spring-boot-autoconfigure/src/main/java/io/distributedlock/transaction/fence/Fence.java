@@ -1,12 +1,11 @@
 package io.distributedlock.transaction.fence;
 
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.function.BooleanSupplier;
 
+import io.distributedlock.Hashes;
 import io.distributedlock.LockLease;
 
 /**
@@ -33,12 +32,7 @@ record Fence(String key, String id, long holder, long token, BooleanSupplier app
 		// A charset would replace all unpaired surrogates with the same byte
 		ByteBuffer bytes = ByteBuffer.allocate(2 * text.length());
 		bytes.asCharBuffer().put(text);
-		try {
-			return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes.array()));
-		}
-		catch (NoSuchAlgorithmException ex) {
-			throw new IllegalStateException(ex);
-		}
+		return HexFormat.of().formatHex(Hashes.sha256(bytes.array()));
 	}
 
 }
