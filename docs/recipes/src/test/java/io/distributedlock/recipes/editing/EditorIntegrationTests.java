@@ -1,8 +1,5 @@
 package io.distributedlock.recipes.editing;
 
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -12,6 +9,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
+import io.distributedlock.recipes.database.DatabaseServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -38,7 +36,7 @@ class EditorIntegrationTests {
 
 	@Test
 	void oneUserEditsAndSavesOnAnotherInstance(CapturedOutput output) throws Exception {
-		int port = freePort();
+		int port = DatabaseServer.freePort();
 		RedisServer redis = RedisServer.newRedisServer().bind("127.0.0.1").port(port).setting("save \"\"").build();
 		redis.start();
 		try (ConfigurableApplicationContext first = start(port); ConfigurableApplicationContext second = start(port)) {
@@ -94,12 +92,6 @@ class EditorIntegrationTests {
 			.header("Lock-Token", token)
 			.method(method, HttpRequest.BodyPublishers.ofString("new"))
 			.build(), HttpResponse.BodyHandlers.ofString());
-	}
-
-	private static int freePort() throws IOException {
-		try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-			return socket.getLocalPort();
-		}
 	}
 
 	@EnableAutoConfiguration(

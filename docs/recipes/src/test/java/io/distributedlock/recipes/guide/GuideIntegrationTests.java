@@ -1,8 +1,5 @@
 package io.distributedlock.recipes.guide;
 
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -18,6 +15,7 @@ import java.util.stream.Collectors;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.recipes.database.DatabaseServer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -47,7 +45,7 @@ class GuideIntegrationTests {
 					.results()
 					.map((block) -> block.group(1))
 					.collect(Collectors.joining()));
-		int port = freePort();
+		int port = DatabaseServer.freePort();
 		RedisServer redis = RedisServer.newRedisServer().bind("127.0.0.1").port(port).setting("save \"\"").build();
 		redis.start();
 		try (ConfigurableApplicationContext first = start(settings, port, "30s");
@@ -86,12 +84,6 @@ class GuideIntegrationTests {
 			.timeout(Duration.ofMinutes(1))
 			.method(method, HttpRequest.BodyPublishers.noBody())
 			.build(), HttpResponse.BodyHandlers.ofString());
-	}
-
-	private static int freePort() throws IOException {
-		try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-			return socket.getLocalPort();
-		}
 	}
 
 }

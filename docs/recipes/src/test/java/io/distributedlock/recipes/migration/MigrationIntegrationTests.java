@@ -1,7 +1,6 @@
 package io.distributedlock.recipes.migration;
 
 import java.lang.reflect.Method;
-import java.net.ServerSocket;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -15,6 +14,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.integration.DistributedLockRegistry;
 import io.distributedlock.recipes.RecipesDocument;
+import io.distributedlock.recipes.database.DatabaseServer;
 import io.distributedlock.shedlock.DistributedLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
@@ -59,7 +59,7 @@ class MigrationIntegrationTests {
 
 	@BeforeAll
 	static void start() throws Exception {
-		int port = freePort();
+		int port = DatabaseServer.freePort();
 		redis = new RedisServer(port);
 		redis.start();
 		context = new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
@@ -162,12 +162,6 @@ class MigrationIntegrationTests {
 			attributes.add("`" + attribute.getName());
 		}
 		assertThat(RecipesDocument.read()).contains(attributes);
-	}
-
-	private static int freePort() throws Exception {
-		try (ServerSocket socket = new ServerSocket(0)) {
-			return socket.getLocalPort();
-		}
 	}
 
 	@SpringBootConfiguration
