@@ -348,9 +348,9 @@ final class LeaseWatch {
 			// Its lease may not exist yet
 			winner.loseLease();
 		}
-		HeldLease lease = this.queues.takeLease(queueKey, owner);
+		HeldLease lease = this.queues.markLost(queueKey, owner, reason);
 		if (lease != null) {
-			lose(lease, reason);
+			reportLoss(lease, reason);
 		}
 	}
 
@@ -368,19 +368,23 @@ final class LeaseWatch {
 	 */
 	void lose(HeldLease lease, String reason) {
 		if (lease.markLost(Loss.of(lease, reason, this.clock.nanoTime()))) {
-			this.warnings.warn(logger,
-					"Lost lock %s: %s. Others may hold it while its body still runs.".formatted(lease, reason),
-					"lost " + lease.name());
-			try {
-				lease.reactToLoss();
-				this.queues.forget(lease);
-			}
-			catch (RuntimeException | Error ex) {
-				// Other leases still have to be renewed
-				logger.error("Could not handle the loss of lock %s".formatted(lease), ex);
-			}
-			this.listeners.lost(lease, reason);
+			reportLoss(lease, reason);
 		}
+	}
+
+	private void reportLoss(HeldLease lease, String reason) {
+		this.warnings.warn(logger,
+				"Lost lock %s: %s. Others may hold it while its body still runs.".formatted(lease, reason),
+				"lost " + lease.name());
+		try {
+			lease.reactToLoss();
+			this.queues.forget(lease);
+		}
+		catch (RuntimeException | Error ex) {
+			// Other leases still have to be renewed
+			logger.error("Could not handle the loss of lock %s".formatted(lease), ex);
+		}
+		this.listeners.lost(lease, reason);
 	}
 
 	// Checks of leases that are in doubt

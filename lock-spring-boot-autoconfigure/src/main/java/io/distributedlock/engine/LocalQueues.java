@@ -130,12 +130,17 @@ final class LocalQueues {
 	}
 
 	/**
-	 * Take out the lease of an owner that has lost the lock, so that it is not passed on.
-	 * The caller must declare it lost, and then {@link #forget} it.
-	 * @return the lease, or null if this owner has none
+	 * Take out the lease of an owner that has lost the lock, so that it is not passed on,
+	 * and mark it as lost. Both are one step, as a lease that still counts as held must
+	 * not be missing from its queue. The caller must then {@link #forget} it.
+	 * @return the lease, or null if this owner has none that was held until now
 	 */
-	@Nullable HeldLease takeLease(QueueKey queueKey, String owner) {
-		return visit(queueKey, (queue) -> queue.takeLease(owner));
+	@Nullable HeldLease markLost(QueueKey queueKey, String owner, String reason) {
+		long now = this.clock.nanoTime();
+		return visit(queueKey, (queue) -> {
+			HeldLease lease = queue.takeLease(owner);
+			return (lease != null && lease.markLost(Loss.of(lease, reason, now))) ? lease : null;
+		});
 	}
 
 	/**

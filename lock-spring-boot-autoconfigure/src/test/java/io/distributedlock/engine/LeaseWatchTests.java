@@ -4,7 +4,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicReference;
 
+import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.engine.ControlledStore.Fate;
 import io.distributedlock.store.LeaseRequest;
@@ -78,6 +80,31 @@ class LeaseWatchTests {
 		assertThat(output).contains("LeaseWatch")
 			.contains(
 					"Could not renew 1 lock(s), trying again until they run out: The store cannot tell who holds them");
+	}
+
+	@Test
+	void leaseIsLostBeforeItLeavesTheActivity() {
+		AtomicReference<Runnable> atEachReading = new AtomicReference<>();
+		LockClock clock = new LockClock(() -> {
+			Runnable check = atEachReading.getAndSet(null);
+			if (check != null) {
+				check.run();
+				atEachReading.set(check);
+			}
+			return System.nanoTime();
+		}, System::currentTimeMillis);
+		LockTemplate template = new LockTemplate(this.store, LockSettings.defaults(), List.of(), clock);
+		try {
+			LockLease lease = template.acquire(LockSpec.of("k"));
+			Queue<Boolean> heldThoughUnlisted = new ConcurrentLinkedQueue<>();
+			atEachReading.set(() -> heldThoughUnlisted.add(template.activity(1).holds().isEmpty() && lease.isHeld()));
+			template.forceRelease("k").toCompletableFuture().join();
+			Awaitility.await().until(() -> !lease.isHeld() && !heldThoughUnlisted.isEmpty());
+			assertThat(heldThoughUnlisted).containsOnly(false);
+		}
+		finally {
+			template.stop();
+		}
 	}
 
 	private HeldLease hold(LockSpec spec) {
