@@ -66,6 +66,10 @@ class FenceIntegrationTests {
 		return null;
 	}
 
+	boolean endsStalledSessions() {
+		return this.server != null;
+	}
+
 	@BeforeAll
 	void start(@TempDir Path directory) throws Exception {
 		this.server = startDatabase(directory);
@@ -210,8 +214,7 @@ class FenceIntegrationTests {
 		Throwable refusal = catchThrowable(() -> this.jpa.wallets().deposit(1, 1));
 		resumed.complete(true);
 		Throwable failure = catchThrowable(first::join);
-		if (this.server != null) {
-			// The database has ended the session
+		if (endsStalledSessions()) {
 			assertThat(refusal).isNull();
 			assertThat(failure).isNotNull();
 			assertThat(balance()).isOne();

@@ -1,0 +1,25 @@
+package io.distributedlock.recipes.fence;
+
+import java.nio.file.Path;
+
+import io.distributedlock.recipes.database.DatabaseServer;
+import io.distributedlock.recipes.database.MySqlServer;
+import org.junit.jupiter.api.Tag;
+
+/**
+ * The contract of the fence on MySQL.
+ */
+@Tag("full")
+class FenceOnMySqlIntegrationTests extends FenceIntegrationTests {
+
+	@Override
+	DatabaseServer startDatabase(Path directory) throws Exception {
+		return new MySqlServer(directory);
+	}
+
+	@Override
+	boolean endsStalledSessions() {
+		return false;
+	}
+
+}
