@@ -170,10 +170,8 @@ public final class FormerKeysStore implements LockStore {
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
 		try {
-			CompletionStage<LockState> current = this.store.inspect(key);
-			List<String> formerKeys = remembered(key);
-			return formerKeys.isEmpty() ? current
-					: current.thenCombine(inspectHeld(formerKeys), FormerKeysStore::orFormer);
+			return this.store.inspect(key)
+				.thenCompose((state) -> inspectFormer(key, state).thenApply((formers) -> combine(state, formers)));
 		}
 		catch (RuntimeException ex) {
 			return CompletableFuture.failedStage(ex);
@@ -186,17 +184,14 @@ public final class FormerKeysStore implements LockStore {
 	 */
 	@Override
 	public CompletionStage<LockState> forceRelease(String key) {
-		return this.store.inspect(key).thenCompose((state) -> {
-			Stream<String> named = holders(state).flatMap((holder) -> FormerKeysTokens.namedBy(holder).stream());
-			return inspectHeld(Stream.concat(named, remembered(key).stream()).distinct().toList());
-		}).thenCompose((formers) -> {
+		return this.store.inspect(key).thenCompose((state) -> inspectFormer(key, state)).thenCompose((formers) -> {
 			CompletionStage<LockState> forced = this.store.forceRelease(key);
 			for (LockState former : formers) {
 				forced = forced.thenCombine(free(former), (before, freed) -> before);
 			}
 			return forced.thenApply((before) -> {
 				checkOwnHolders(before);
-				return orFormer(before, formers);
+				return combine(before, formers);
 			});
 		}).thenCompose(this::revokeToken);
 	}
@@ -249,9 +244,14 @@ public final class FormerKeysStore implements LockStore {
 		}
 	}
 
-	private CompletionStage<List<LockState>> inspectHeld(List<String> keys) {
-		List<CompletableFuture<LockState>> states = keys.stream()
-			.map((key) -> this.store.inspect(key).toCompletableFuture())
+	/**
+	 * Return the states of the former keys that are held.
+	 */
+	private CompletionStage<List<LockState>> inspectFormer(String key, LockState current) {
+		Stream<String> named = holders(current).flatMap((holder) -> FormerKeysTokens.namedBy(holder).stream());
+		List<CompletableFuture<LockState>> states = Stream.concat(named, remembered(key).stream())
+			.distinct()
+			.map((former) -> this.store.inspect(former).toCompletableFuture())
 			.toList();
 		return CompletableFuture.allOf(states.toArray(CompletableFuture[]::new))
 			.thenApply((ignored) -> states.stream()
@@ -264,13 +264,28 @@ public final class FormerKeysStore implements LockStore {
 		return Stream.concat(Stream.ofNullable(state.holder()), state.others().stream());
 	}
 
-	private static LockState orFormer(LockState current, List<LockState> heldFormers) {
-		if (current.holder() != null || heldFormers.isEmpty()) {
+	private static LockState combine(LockState current, List<LockState> heldFormers) {
+		if (heldFormers.isEmpty()) {
 			return current;
+		}
+		if (current.holder() != null) {
+			return new LockState(current.key(), current.holder(), current.heldFor(), current.remaining(),
+					fencingToken(current, heldFormers), current.waiters(), current.waiting(), current.others());
 		}
 		LockState former = heldFormers.get(0);
 		return new LockState(current.key(), former.holder(), former.heldFor(), former.remaining(),
 				former.fencingToken(), former.waiters(), former.waiting(), former.others());
+	}
+
+	/**
+	 * A holder uses the fencing tokens of its last former key.
+	 */
+	private static long fencingToken(LockState current, List<LockState> heldFormers) {
+		return heldFormers.stream()
+			.filter((former) -> holders(former).map(FormerKeysTokens::ownerOf)
+				.anyMatch((owner) -> owner.equals(current.holder())))
+			.reduce(current, (earlier, later) -> later)
+			.fencingToken();
 	}
 
 	private void remember(String key, List<String> formerKeys) {

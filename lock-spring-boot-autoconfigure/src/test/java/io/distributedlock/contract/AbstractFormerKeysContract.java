@@ -17,6 +17,7 @@ import io.distributedlock.LockMode;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.store.LockState;
+import io.distributedlock.store.LockStore;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -122,6 +123,17 @@ public abstract class AbstractFormerKeysContract extends AbstractTwoInstances {
 		assertThat(force(this.current).holder()).isNotNull();
 		assertThat(state(this.current).holder()).isNull();
 		assertThat(state(this.former).holder()).isNull();
+	}
+
+	@Test
+	void stateShowsTheFencingTokensOfTheHolder() {
+		// Without a wait time, the keys are granted one after the other
+		try (LockLease lease = this.here.acquire(this.both.withWaitTime(Duration.ZERO))) {
+			long last = lease.fencingToken() + LockStore.TOKENS_PER_GRANT - 1;
+			assertThat(this.there.state(this.current.key()).toCompletableFuture().join().fencingToken())
+				.isEqualTo(last);
+			assertThat(force(this.current).fencingToken()).isEqualTo(last);
+		}
 	}
 
 	@Test
