@@ -417,8 +417,12 @@ final class Contenders {
 		List<Contender> batch = new ArrayList<>();
 		while (due.hasNext() && batch.size() < BATCH_SIZE) {
 			Contender next = due.next();
-			if (next.isOpen()) {
+			if (next.isOpen() && next.queueKey().waits()) {
 				batch.add(next);
+			}
+			else if (next.isOpen()) {
+				// A batch would give it a place in the queue, which it would never leave
+				ask(next);
 			}
 		}
 		if (batch.size() <= 1) {

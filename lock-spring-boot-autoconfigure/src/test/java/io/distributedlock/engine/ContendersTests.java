@@ -16,6 +16,7 @@ import io.distributedlock.internal.Warnings;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -118,6 +119,20 @@ class ContendersTests {
 		this.store.answerAll();
 		assertThat(contender.failure()).hasMessage("request lost");
 		assertThat(contender.holder()).isNull();
+	}
+
+	@Test
+	void contendersThatDoNotWaitGetNoPlaceInTheQueueWhenTheyAskAgain() {
+		this.store.locks.acquire(new LeaseRequest("k", "other@host/1:random#1", Duration.ofMinutes(1)), false);
+		this.store.acquire = Fate.DELAY_REPLY;
+		for (int i = 0; i < 2; i++) {
+			this.contenders.start(this.contenders.create(this.queueKey.alone(i + 1), Duration.ZERO));
+		}
+		// On the timer, so that both are due in one sweep
+		this.timer.schedule(this.contenders::checkAll, 0);
+		Awaitility.await().until(() -> this.store.acquisitions.size() >= 4 || !this.store.rechecks.isEmpty());
+		assertThat(this.store.rechecks).isEmpty();
+		assertThat(this.store.locks.inspect("k").toCompletableFuture().join().waiting()).isZero();
 	}
 
 	@Test

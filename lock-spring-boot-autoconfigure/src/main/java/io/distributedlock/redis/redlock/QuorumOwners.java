@@ -88,7 +88,7 @@ final class QuorumOwners {
 	 * whose lease has run out are removed now and then.
 	 */
 	void granted(QuorumOwner owner) {
-		stopWaiting(owner);
+		this.waiting.remove(owner);
 		if (this.known.size() > this.purgeSize) {
 			long now = System.nanoTime();
 			this.known.values().removeIf((each) -> each.isExpired(now) && !this.waiting.contains(each));
@@ -112,13 +112,7 @@ final class QuorumOwners {
 	 */
 	void forget(QuorumOwner owner) {
 		this.known.remove(owner.request().owner(), owner);
-		stopWaiting(owner);
-	}
-
-	private void stopWaiting(QuorumOwner owner) {
-		if (!this.waiting.isEmpty()) {
-			this.waiting.remove(owner);
-		}
+		this.waiting.remove(owner);
 	}
 
 	/**
@@ -145,11 +139,12 @@ final class QuorumOwners {
 	 * Note that an owner waits.
 	 */
 	void waits(QuorumOwner owner) {
-		// The answer to an earlier question may have removed it, but its release must
-		// find it
+		this.waiting.add(owner);
+		// The answer to an earlier question may remove it at any moment, but its release
+		// must find it for as long as it waits
 		QuorumOwner current = this.known.putIfAbsent(owner.request().owner(), owner);
-		if (current == null || current.equals(owner)) {
-			this.waiting.add(owner);
+		if (current != null && !current.equals(owner)) {
+			this.waiting.remove(owner);
 		}
 		if (owner.isEnded()) {
 			forget(owner);
@@ -157,7 +152,7 @@ final class QuorumOwners {
 		else if (owner.grantedToken() != null) {
 			// The answer to a later question was faster. A node that has taken this
 			// instance for dead would queue the holder again
-			stopWaiting(owner);
+			this.waiting.remove(owner);
 		}
 		planWatch();
 	}
