@@ -6,7 +6,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 import org.junit.jupiter.api.Assumptions;
@@ -73,18 +72,7 @@ public final class PostgresServer implements DatabaseServer {
 				ROOT ? List.of("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups") : List.of());
 		command.addAll(List.of(this.programs.resolve(program).toString(), "--pgdata=data"));
 		command.addAll(List.of(arguments));
-		Path log = Files.createTempFile(this.directory, program, ".log");
-		Process process = new ProcessBuilder(command).directory(this.directory.toFile())
-			.redirectErrorStream(true)
-			.redirectOutput(log.toFile())
-			.start();
-		try {
-			boolean succeeded = process.waitFor(2, TimeUnit.MINUTES) && process.exitValue() == 0;
-			assertThat(succeeded).as("%s: %s", command, Files.readString(log)).isTrue();
-		}
-		finally {
-			process.destroyForcibly();
-		}
+		Programs.run(Files.createTempFile(this.directory, program, ".log"), command.toArray(String[]::new));
 	}
 
 }

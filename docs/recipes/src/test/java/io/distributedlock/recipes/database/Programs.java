@@ -16,7 +16,7 @@ import org.awaitility.Awaitility;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Finds and runs the programs of MariaDB and MySQL.
+ * Finds and runs the programs of databases. Each runs in the directory of its log.
  */
 final class Programs {
 
@@ -37,8 +37,8 @@ final class Programs {
 	static void run(Path log, String... command) throws Exception {
 		Process process = start(log, command);
 		try {
-			assertThat(process.waitFor(120, TimeUnit.SECONDS)).isTrue();
-			assertThat(process.exitValue()).as(Files.readString(log)).isZero();
+			boolean succeeded = process.waitFor(2, TimeUnit.MINUTES) && process.exitValue() == 0;
+			assertThat(succeeded).as("%s: %s", Arrays.asList(command), Files.readString(log)).isTrue();
 		}
 		finally {
 			process.destroyForcibly();
@@ -64,7 +64,10 @@ final class Programs {
 	}
 
 	private static Process start(Path log, String... command) throws IOException {
-		return new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile()).start();
+		return new ProcessBuilder(command).directory(log.getParent().toFile())
+			.redirectErrorStream(true)
+			.redirectOutput(log.toFile())
+			.start();
 	}
 
 }
