@@ -592,7 +592,7 @@
 			</properties>
 		</profile>
 		<profile>
-			<!-- What a release publishes to Maven Central: see .ci/release and docs/releasing.md -->
+			<!-- What a release publishes to Maven Central: see .ci/release and docs/contributing/releasing.md -->
 			<id>release</id>
 			<properties>
 				<gpg.skip>true</gpg.skip>

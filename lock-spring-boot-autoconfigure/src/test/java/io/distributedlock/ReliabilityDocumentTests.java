@@ -16,14 +16,14 @@ import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests that the tests in {@code docs/reliability.md} and {@code docs/known-bugs.md}
- * exist.
+ * Tests that the tests in {@code docs/reliability.md} and
+ * {@code docs/contributing/known-bugs.md} exist.
  */
 class ReliabilityDocumentTests {
 
 	private static final Path DOCUMENT = Path.of("..", "docs", "reliability.md");
 
-	private static final Path KNOWN_BUGS = Path.of("..", "docs", "known-bugs.md");
+	private static final Path KNOWN_BUGS = Path.of("..", "docs", "contributing", "known-bugs.md");
 
 	private static final Path TESTS = Path.of("src", "test", "java");
 

@@ -47,7 +47,7 @@ class ApiTests {
 		current.addAll(OperationsApi.meters());
 		current.addAll(OperationsApi.endpoint());
 		assertThat(breaks(listed, Stream.concat(current.stream(), apiTypes().flatMap(JavaApi::implied))))
-			.as("Changes that break applications. Keep the old form and deprecate it: see docs/compatibility.md")
+			.as("Changes that break applications. Keep the old form and deprecate it: see docs/upgrading/README.md")
 			.isEmpty();
 		if (Boolean.getBoolean("api.add")) {
 			listed.removeIf((line) -> line.contains(JavaApi.REQUIRES));

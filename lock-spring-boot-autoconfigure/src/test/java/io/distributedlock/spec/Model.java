@@ -12,7 +12,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A model in {@code docs/spec}, with the configuration for its check.
+ * A model in {@code docs/contributing/spec}, with the configuration for its check.
  *
  * @param module the name of the module, without {@code .tla}
  * @param name how it differs from the module as it stands
@@ -35,12 +35,12 @@ record Model(String module, String name, List<String> configuration) {
 
 	private static Path directory() {
 		for (Path path = Path.of("").toAbsolutePath(); path != null; path = path.getParent()) {
-			Path directory = path.resolve("docs/spec");
+			Path directory = path.resolve("docs/contributing/spec");
 			if (Files.isDirectory(directory)) {
 				return directory;
 			}
 		}
-		throw new IllegalStateException("There is no docs/spec here or above");
+		throw new IllegalStateException("There is no docs/contributing/spec here or above");
 	}
 
 	/**

@@ -73,7 +73,7 @@ class SpecificationIntegrationTests {
 
 	/**
 	 * Events that the protocols do not tolerate, as documented in
-	 * {@code docs/spec/README.md}.
+	 * {@code docs/contributing/spec/README.md}.
 	 */
 	static Stream<Flaw> limits() {
 		return Stream.of(Flaw.ofRedlock("ClocksDifferTooMuch", Flaw.FENCING),

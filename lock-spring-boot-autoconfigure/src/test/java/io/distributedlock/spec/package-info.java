@@ -1,5 +1,5 @@
 /**
- * Checks of the models in {@code docs/spec}.
+ * Checks of the models in {@code docs/contributing/spec}.
  */
 @NullMarked
 package io.distributedlock.spec;
