@@ -18,10 +18,17 @@ import org.springframework.aot.hint.annotation.Reflective;
  * The lock is taken before the method, and before a transaction on the same method
  * begins. It is released after both have ended.
  * <p>
- * On a type, the annotation applies to every method of that type. An annotation on a
- * method replaces that of the type. The annotation can be used as a meta-annotation with
- * {@code @AliasFor}, and it can be repeated. Several locks on one method are always taken
- * in the order of their keys, so that two methods cannot deadlock.
+ * On a type, the annotation applies to every method of that type, including inherited
+ * ones. An annotation on a method replaces that of the type. The annotation can be used
+ * as a meta-annotation with {@code @AliasFor}, and it can be repeated.
+ * <p>
+ * Several locks on one method are always taken in the order of their keys, so that two
+ * methods cannot deadlock. A call may have up to 100,000 keys. Each needs 2 to 3 KB of
+ * heap, and a call whose keys cannot fit into the heap is refused. A call with many keys
+ * can time out if another caller locks the same keys one after the other, because it may
+ * have to wait for that caller again at each key. If a lock without renewal runs out
+ * while the call waits for its other locks, it is taken again before the method starts.
+ * In a reactive transaction that is impossible, and the call fails.
  * <p>
  * A method that returns a future or a publisher (of Reactor, RxJava, or another type that
  * Spring adapts) holds the lock until the future or publisher has ended. A suspending
@@ -36,8 +43,27 @@ import org.springframework.aot.hint.annotation.Reflective;
  * attributes of the locks with that name.
  * <p>
  * Only calls through the Spring proxy are locked. For calls within the class, use
- * {@link LockOperations}. An application with the annotation on a private, static or
- * final method does not start.
+ * {@link LockOperations}.
+ * <p>
+ * The application does not start if an annotation cannot work, which is the case for:
+ * <ul>
+ * <li>an invalid expression, an unknown parameter, or a property that the type of a
+ * parameter does not have;
+ * <li>values that are joined without a separator ({@code #a + #b}), even numbers;
+ * <li>a {@code ::} in the key of a lock without a name;
+ * <li>a parameter in a place where it is not evaluated, as in
+ * <code>name = "order-#{#id}"</code> or {@code key = "'order:#id'"};
+ * <li>an invalid time, or permits that are out of range or combined with
+ * {@link LockMode#SHARED};
+ * <li>a fallback method that is missing or has the wrong signature;
+ * <li>{@code SKIP} on a method with a primitive or non-null return type;
+ * <li>a method that no proxy can intercept: a private, static or final one, or a
+ * package-private one in a superclass of another package;
+ * <li>a method that the container calls without the proxy, such as a
+ * {@code @PostConstruct} method. Listen for the {@code ApplicationReadyEvent} instead;
+ * <li>a result that does its work after the method has returned, such as a
+ * {@code Stream}.
+ * </ul>
  *
  * @since 0.1.0
  */
@@ -80,8 +106,34 @@ public @interface DistributedLock {
 	 * unknown variable, is an error, never a shared key. A collection or array locks
 	 * every key in it.
 	 * <p>
-	 * {@code #tenant + ':' + #id} joins several values as Java does, except that a
-	 * {@code :} in a value that a {@code :} follows gets a backslash.
+	 * Join several values with {@code ':'}, as in {@code #tenant + ':' + #id}. A
+	 * {@code :} or backslash within any value but the last gets a backslash, so that
+	 * different values never make the same key. The values {@code a:b} and {@code c} thus
+	 * give another lock than the single text {@code a:b:c}, and a warning is logged the
+	 * first time. With any other separator, the key is the text that Java would build. A
+	 * constant may stand for quoted text: {@code T(com.example.Keys).PREFIX + #id}. The
+	 * last value may be optional if it brings its own separator:
+	 * {@code #tenant + (#branch == null ? '' : ':' + #branch)}.
+	 * <p>
+	 * Equal values must give the same lock on every instance. So the text of a value is
+	 * its {@code toString()}, with these exceptions:
+	 * <ul>
+	 * <li>A {@code BigDecimal} loses its trailing zeros, an enum gives its
+	 * {@code name()}, and an {@code Optional} gives the text of its content.
+	 * <li>A {@code Date}, {@code Calendar}, {@code OffsetDateTime} or
+	 * {@code ZonedDateTime} gives its instant in UTC. To lock a day, use a
+	 * {@code LocalDate}.
+	 * <li>In a record without a {@code toString()} of its own, sets and maps are sorted,
+	 * and decimals and dates follow these rules.
+	 * <li>A map, a collection or array that is only a part of the key, and a text with an
+	 * identity hash such as {@code Order@1b6d3586} cause an
+	 * {@link InvalidLockKeyException}.
+	 * </ul>
+	 * An entity, or another object whose fields can change, causes a warning: use its id.
+	 * <p>
+	 * Keys are not secret. If only a secret identifies the data, let a bean hash it:
+	 * {@code @digests.sha256(#secret)}. A plain hash does not hide a short value, such as
+	 * a card number.
 	 * <p>
 	 * May be empty only if {@link #name()} is given: all calls then have the same lock.
 	 * @return the SpEL expression
@@ -109,7 +161,8 @@ public @interface DistributedLock {
 	 * With {@link #renew() renewal}, other callers wait for this long after the holder
 	 * has crashed. Without it, the method is protected for this long at most. Accepts
 	 * {@code 10s}, {@code PT10S}, {@code 500ms}, {@code 1m30s}, a plain number of
-	 * milliseconds, and {@code ${property}}. At least 100 ms.
+	 * milliseconds, which causes a warning, and {@code ${property}}. From 100 ms to 365
+	 * days.
 	 * @return the time to live; if empty, {@code distributed-lock.ttl}, which is 30 s by
 	 * default
 	 */
@@ -161,7 +214,7 @@ public @interface DistributedLock {
 	 * Use it for work that must not be repeated too soon: a job that all instances start
 	 * at the same time by their own, differing clocks. It also follows a failure, so use
 	 * {@link #onceFor()} for a request or message that arrives twice.
-	 * @return the shortest time or {@link #BY_SCHEDULE}; if empty, there is none
+	 * @return the shortest time or {@link #BY_SCHEDULE}; if empty or zero, there is none
 	 */
 	String minHold() default "";
 
@@ -185,7 +238,7 @@ public @interface DistributedLock {
 	 * milliseconds that a request takes to reach Redis. If false, the threads of one
 	 * instance pass the lock on among themselves for a moment, which is several times
 	 * faster under contention. Callers always keep their order if they share the lock, or
-	 * if it has a {@link #minHold()}.
+	 * if it has {@link #permits()} or a {@link #minHold()}.
 	 * @return whether to keep the order
 	 */
 	boolean fair() default false;
@@ -203,7 +256,8 @@ public @interface DistributedLock {
 	 * How many callers may hold the lock at the same time, across all instances: a number
 	 * or {@code ${property}}. The property {@code distributed-lock.locks.<name>.permits}
 	 * changes it without a code change. While instances use different numbers, each
-	 * caller uses its own. Not for locks on a quorum of nodes.
+	 * caller uses its own: one with 3 permits enters only while there are fewer than 3
+	 * holders. A lock with one permit is exclusive. Not for locks on a quorum of nodes.
 	 * @return the number; if empty, there is no limit for shared locks, and otherwise one
 	 */
 	String permits() default "";
