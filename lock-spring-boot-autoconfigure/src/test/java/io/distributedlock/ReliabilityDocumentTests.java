@@ -16,12 +16,12 @@ import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests that the tests in {@code docs/reliability.md} and
+ * Tests that the tests in {@code docs/contributing/protocol.md} and
  * {@code docs/contributing/known-bugs.md} exist.
  */
 class ReliabilityDocumentTests {
 
-	private static final Path DOCUMENT = Path.of("..", "docs", "reliability.md");
+	private static final Path DOCUMENT = Path.of("..", "docs", "contributing", "protocol.md");
 
 	private static final Path KNOWN_BUGS = Path.of("..", "docs", "contributing", "known-bugs.md");
 
