@@ -33,6 +33,7 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.context.annotation.Bean;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.assignableTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
@@ -168,6 +169,19 @@ class ArchitectureTests {
 		.because("transaction support is optional");
 
 	@ArchTest
+	static final ArchRule onlyItsRecordAsksSpringAboutTheTransaction = noClasses().that()
+		.doNotHaveSimpleName("TransactionLocks")
+		.should()
+		.accessTargetWhere(asksSpring("is.*|getCurrent.*|getSynchronizations"))
+		.because("Spring's flags disagree after a commit, and all features must draw the same conclusion");
+
+	@ArchTest
+	static final ArchRule onlyOneClassReadsTheResourcesOfAThread = noClasses().that()
+		.doNotHaveSimpleName("ThreadResources")
+		.should()
+		.accessTargetWhere(asksSpring("getResource.*|hasResource"));
+
+	@ArchTest
 	static final ArchRule adaptersForLibrariesDependOnApiOnly = noClasses().that()
 		.resideInAnyPackage(INTEGRATION, SHEDLOCK)
 		.should()
@@ -298,6 +312,12 @@ class ArchitectureTests {
 			assertThat(reach.tests()).isNotEmpty().allMatch(tests::contains);
 			assertThat(reach.consequence()).isNotBlank();
 		});
+	}
+
+	private static DescribedPredicate<JavaAccess<?>> asksSpring(String methods) {
+		return DescribedPredicate.describe("is one of TransactionSynchronizationManager's " + methods,
+				(access) -> access.getTargetOwner().isEquivalentTo(TransactionSynchronizationManager.class)
+						&& access.getName().matches(methods));
 	}
 
 	private static DescribedPredicate<JavaAccess<?>> readsTheWallClock() {

@@ -95,7 +95,7 @@ public interface TransactionHooks {
 	/**
 	 * Run an action if the open transaction of the current thread is rolled back, as a
 	 * whole or to an earlier savepoint, before the releases that it has postponed.
-	 * @param action the action, which may run more than once
+	 * @param action the action
 	 * @hidden
 	 */
 	@InternalApi

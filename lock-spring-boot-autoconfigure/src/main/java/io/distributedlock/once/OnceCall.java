@@ -47,8 +47,6 @@ public final class OnceCall {
 
 	private boolean rolledBack;
 
-	private boolean endsWithCommit;
-
 	/**
 	 * Create a call.
 	 * @param store the marks of the application
@@ -106,23 +104,16 @@ public final class OnceCall {
 	}
 
 	/**
-	 * Record the end of a writing transaction that began directly in the method. A
-	 * rollback without an exception fails the call, unless another one has committed.
+	 * Record the end of the transaction that spans the whole method. A rollback fails the
+	 * call even without an exception. If advice inside the lock repeats the method, the
+	 * last attempt counts.
 	 * @param committed whether it has committed
 	 */
 	public synchronized void ownCompleted(boolean committed) {
-		this.committed |= committed;
-		this.rolledBack |= !committed;
+		this.committed = committed;
+		this.rolledBack = !committed;
 		// Only now is it certain that the method has suspended the caller's transaction
-		this.awaitsCaller &= !this.endsWithCommit;
-	}
-
-	/**
-	 * Record that one transaction spans the whole method, so its commit is a success even
-	 * if the subscriber has left.
-	 */
-	public synchronized void endsWithCommit() {
-		this.endsWithCommit = true;
+		this.awaitsCaller = false;
 	}
 
 	/**
@@ -157,7 +148,7 @@ public final class OnceCall {
 		boolean succeeded;
 		synchronized (this) {
 			this.returned = true;
-			succeeded = decide(normally && (this.committed || !this.rolledBack));
+			succeeded = decide(normally && !this.rolledBack);
 			expectSuccess();
 		}
 		return markIf(succeeded);
@@ -165,13 +156,13 @@ public final class OnceCall {
 
 	/**
 	 * Record that the subscriber has cancelled, after the transactions of the method have
-	 * completed.
+	 * completed. The call has succeeded if its own transaction has committed anyway.
 	 * @return a stage that does not fail. The locks must be kept until it completes
 	 */
 	public CompletableFuture<Void> cancelled() {
 		boolean done;
 		synchronized (this) {
-			done = this.endsWithCommit && this.committed;
+			done = this.committed;
 		}
 		return end(done);
 	}

@@ -14,22 +14,19 @@ import io.distributedlock.LockLease;
 import io.distributedlock.pool.ConnectionPool;
 import io.distributedlock.pool.HeldConnection;
 import io.distributedlock.transaction.hibernate.HibernateContext;
+import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.jdbc.datasource.ConnectionHolder;
-import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.datasource.SimpleConnectionHandle;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
-import org.springframework.orm.jpa.EntityManagerHolder;
-import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -47,19 +44,15 @@ final class ConnectionPools {
 	 */
 	private final Map<Object, HikariConnections> bySource = new ConcurrentHashMap<>();
 
-	private final boolean hibernate;
-
-	ConnectionPools(boolean jpa) {
-		this.hibernate = jpa && ClassUtils.isPresent("org.hibernate.Session", getClass().getClassLoader());
-	}
+	private final boolean hibernate = ThreadResources.JPA_PRESENT
+			&& ClassUtils.isPresent("org.hibernate.Session", ConnectionPools.class.getClassLoader());
 
 	/**
 	 * Watch the pool of an initialized transaction manager.
 	 * @return the listener for that manager, or null if its pool is unknown
 	 */
 	@Nullable TransactionExecutionListener watch(Object manager) {
-		DataSource source = (manager instanceof DataSourceTransactionManager jdbc) ? jdbc.getDataSource()
-				: (this.hibernate ? Jpa.dataSource(manager) : null);
+		DataSource source = ThreadResources.dataSource(manager);
 		HikariDataSource hikari = (source != null) ? unwrap(source) : null;
 		if (source == null || hikari == null) {
 			return null;
@@ -122,7 +115,7 @@ final class ConnectionPools {
 	 * Return the resources of the thread, including suspended ones, each with its key.
 	 */
 	private static Map<Object, Object> resources() {
-		Map<Object, Object> bound = TransactionSynchronizationManager.getResourceMap();
+		Map<Object, Object> bound = ThreadResources.all();
 		List<Map<Object, Object>> suspended = TransactionLocks.suspendedResources();
 		if (bound.isEmpty() && suspended.isEmpty()) {
 			return Map.of();
@@ -178,10 +171,6 @@ final class ConnectionPools {
 	 */
 	private static final class Jpa {
 
-		static @Nullable DataSource dataSource(Object manager) {
-			return (manager instanceof JpaTransactionManager jpa) ? jpa.getDataSource() : null;
-		}
-
 		static @Nullable DataSource connectedSource(Object key, Object resource) {
 			HibernateContext context = context(resource);
 			return (context != null && context.connection() != null && key instanceof EntityManagerFactoryInfo factory)
@@ -194,9 +183,8 @@ final class ConnectionPools {
 		}
 
 		private static @Nullable HibernateContext context(Object resource) {
-			EntityManager entityManager = (resource instanceof EntityManagerHolder holder)
-					? PersistenceContexts.entityManager(holder) : null;
-			return (entityManager != null && entityManager.isOpen()) ? HibernateContext.of(entityManager) : null;
+			EntityManager entityManager = ThreadResources.Jpa.entityManagerIn(resource);
+			return (entityManager != null) ? HibernateContext.of(entityManager) : null;
 		}
 
 	}

@@ -7,8 +7,10 @@ import io.distributedlock.InternalApi;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.support.AopUtils;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -64,6 +66,25 @@ public final class OwnTransactions {
 		return own != null && (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
 				|| (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRED && !inTransaction))
 				&& this.beginInside.obtain();
+	}
+
+	/**
+	 * Return the name that Spring gives to the transaction of a method, or null if the
+	 * method never begins one.
+	 */
+	@Nullable String transactionName(MethodInvocation invocation) {
+		TransactionDefinition own = definition(invocation);
+		Object target = invocation.getThis();
+		if (own == null || target == null) {
+			return null;
+		}
+		return switch (own.getPropagationBehavior()) {
+			case TransactionDefinition.PROPAGATION_REQUIRED, TransactionDefinition.PROPAGATION_REQUIRES_NEW,
+					TransactionDefinition.PROPAGATION_NESTED ->
+				(own.getName() != null) ? own.getName()
+						: ClassUtils.getQualifiedMethodName(invocation.getMethod(), AopUtils.getTargetClass(target));
+			default -> null;
+		};
 	}
 
 	@Nullable TransactionDefinition definition(MethodInvocation invocation) {

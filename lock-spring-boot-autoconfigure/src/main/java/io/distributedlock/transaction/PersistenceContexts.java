@@ -15,6 +15,7 @@ import javax.sql.DataSource;
 
 import io.distributedlock.LockedSection;
 import io.distributedlock.transaction.hibernate.HibernateContext;
+import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -83,7 +84,8 @@ final class PersistenceContexts {
 	 * @param independent whether the call suspends the contexts of its caller
 	 */
 	void afterAcquire(Acquisition acquisition, boolean independent) {
-		List<EntityManager> entityManagers = independent ? List.of() : entityManagers();
+		List<EntityManager> entityManagers = independent ? List.of()
+				: List.copyOf(ThreadResources.Jpa.entityManagers().values());
 		for (Object argument : acquisition.arguments()) {
 			Class<?> type = this.arguments.detachedType(argument, entityManagers);
 			if (type != null) {
@@ -160,28 +162,6 @@ final class PersistenceContexts {
 		return ends.isEmpty() ? null : () -> ends.forEach(Runnable::run);
 	}
 
-	private static List<EntityManager> entityManagers() {
-		List<EntityManager> entityManagers = new ArrayList<>();
-		for (Object resource : TransactionSynchronizationManager.getResourceMap().values()) {
-			EntityManager entityManager = (resource instanceof EntityManagerHolder holder) ? entityManager(holder)
-					: null;
-			if (entityManager != null && entityManager.isOpen()) {
-				entityManagers.add(entityManager);
-			}
-		}
-		return entityManagers;
-	}
-
-	static @Nullable EntityManager entityManager(EntityManagerHolder holder) {
-		try {
-			return holder.getEntityManager();
-		}
-		catch (IllegalStateException ex) {
-			// The holder of a stateless session has none
-			return null;
-		}
-	}
-
 	/**
 	 * Return a sentence to append to a report that names the type of an entity in the
 	 * contexts, or an empty text.
@@ -210,11 +190,8 @@ final class PersistenceContexts {
 		if (!HIBERNATE_PRESENT) {
 			return contexts;
 		}
-		TransactionSynchronizationManager.getResourceMap().forEach((key, resource) -> {
-			EntityManager entityManager = (resource instanceof EntityManagerHolder holder) ? entityManager(holder)
-					: null;
-			HibernateContext context = (entityManager != null && entityManager.isOpen())
-					? HibernateContext.of(entityManager) : null;
+		ThreadResources.Jpa.entityManagers().forEach((key, entityManager) -> {
+			HibernateContext context = HibernateContext.of(entityManager);
 			if (context != null) {
 				contexts.put(context,
 						(key instanceof EntityManagerFactoryInfo factory) ? factory.getDataSource() : null);
@@ -228,7 +205,7 @@ final class PersistenceContexts {
 	 * own.
 	 */
 	@Nullable Object proceedWithout(MethodInvocation invocation) throws Throwable {
-		Map<Object, Object> bound = new HashMap<>(TransactionSynchronizationManager.getResourceMap());
+		Map<Object, Object> bound = new HashMap<>(ThreadResources.all());
 		bound.values().removeIf((resource) -> !(resource instanceof EntityManagerHolder));
 		bound.keySet().forEach(TransactionSynchronizationManager::unbindResource);
 		try {

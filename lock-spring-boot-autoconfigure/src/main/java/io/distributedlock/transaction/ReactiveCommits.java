@@ -34,7 +34,8 @@ abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
 	}
 
 	/**
-	 * Watch all transactions that begin in a call.
+	 * Watch the transaction that spans a call. It is added to those inside it, too, and
+	 * ignores them.
 	 */
 	static TransactionSynchronization inside(OnceCall call) {
 		return new Inside(call);
@@ -63,8 +64,6 @@ abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
 
 		private final OnceCall call;
 
-		private volatile boolean readOnly;
-
 		Inside(OnceCall call) {
 			this.call = call;
 		}
@@ -80,14 +79,9 @@ abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
 		}
 
 		@Override
-		public Mono<Void> beforeCommit(boolean readOnly) {
-			return Mono.fromRunnable(() -> this.readOnly = readOnly);
-		}
-
-		@Override
 		Mono<Void> completed(boolean committed) {
 			return Mono.fromRunnable(() -> {
-				if (this.suspended.get() == 0 && !(committed && this.readOnly)) {
+				if (this.suspended.get() == 0) {
 					this.call.ownCompleted(committed);
 				}
 			});

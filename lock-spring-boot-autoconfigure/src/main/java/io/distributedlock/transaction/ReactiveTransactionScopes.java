@@ -74,10 +74,8 @@ public final class ReactiveTransactionScopes implements LockScopes {
 			}
 		}
 		if ((around == null || this.ownTransactions.isDeclaredIndependent(invocation))
+				&& this.ownTransactions.transactionName(invocation) != null
 				&& inner instanceof InnerTransactions transactions) {
-			if (this.ownTransactions.definition(invocation) != null) {
-				call.endsWithCommit();
-			}
 			transactions.addToEach(ReactiveCommits.inside(call));
 		}
 	}

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.resource.ThreadResources;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -19,7 +20,6 @@ import org.springframework.beans.PropertyAccessorFactory;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.reactive.TransactionContext;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -85,7 +85,7 @@ final class StaleReadCheck {
 	}
 
 	private @Nullable String findProblem(boolean transactional) {
-		Map<Object, Object> resources = TransactionSynchronizationManager.getResourceMap();
+		Map<Object, Object> resources = ThreadResources.all();
 		if (!transactional && hasSnapshot(false)) {
 			return "the caller has a persistence context whose connection has no auto-commit, and each read returns the "
 					+ "data as of the first read, without the changes of the last holder. "
@@ -108,8 +108,7 @@ final class StaleReadCheck {
 	 * @param transactional whether it is in a transaction
 	 */
 	boolean hasSnapshot(boolean transactional) {
-		return transactional
-				? this.snapshots != null && this.snapshots.mayBeOld(TransactionSynchronizationManager.getResourceMap())
+		return transactional ? this.snapshots != null && this.snapshots.mayBeOld(ThreadResources.all())
 				: this.contexts != null && hasSnapshot(this.contexts.connections());
 	}
 
@@ -185,7 +184,7 @@ final class StaleReadCheck {
 		private final Map<Object, Boolean> byDefault = new ConcurrentHashMap<>();
 
 		boolean mayBeOld(Map<Object, Object> resources) {
-			Integer isolation = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
+			Integer isolation = TransactionLocks.isolationLevel();
 			return resources.entrySet()
 				.stream()
 				.anyMatch((resource) -> resource.getValue() instanceof ConnectionHolder holder

@@ -9,76 +9,79 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionStatus;
 
 /**
- * Watches the transactions that decide whether a blocking call with {@code onceFor} has
- * succeeded: that of its caller, or those that begin in it. The latter may be rolled back
- * without an exception.
+ * Tells a blocking call with {@code onceFor} how its own transaction and that of its
+ * caller end. Either can be rolled back although the method returns normally. Other
+ * transactions that begin in the method say nothing about its success: it may have caught
+ * their failure and gone on.
  */
 final class ThreadCommits {
 
-	private final @Nullable ThreadCommits outer = TransactionListener.WATCH.get();
+	/**
+	 * The watch of the innermost method with {@code onceFor} that runs on this thread.
+	 */
+	private static final ThreadLocal<@Nullable ThreadCommits> INNERMOST = new ThreadLocal<>();
+
+	private final @Nullable ThreadCommits outer = INNERMOST.get();
 
 	private final OnceCall call;
 
-	private final int propagation;
+	/**
+	 * The name of the transaction that the method declares, if it can begin one.
+	 */
+	private final @Nullable String ownName;
+
+	private final boolean requiresNew;
 
 	/**
-	 * Whether the method begins inside a transaction, and is not known to suspend it.
+	 * Whether the method runs inside a transaction, and is not known to suspend it.
 	 */
-	private final boolean inside;
+	private boolean joined;
 
 	private @Nullable TransactionExecution own;
 
-	private boolean begun;
-
-	private ThreadCommits(OnceCall call, int propagation, boolean inside) {
+	private ThreadCommits(MethodInvocation invocation, OnceCall call, OwnTransactions transactions) {
+		TransactionDefinition definition = transactions.definition(invocation);
 		this.call = call;
-		this.propagation = propagation;
-		this.inside = inside;
+		this.ownName = transactions.transactionName(invocation);
+		this.requiresNew = definition != null
+				&& definition.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
+		this.joined = TransactionLocks.isOpen() && !transactions.isIndependent(invocation);
 	}
 
 	static Runnable watch(MethodInvocation invocation, OnceCall call, OwnTransactions transactions) {
-		TransactionDefinition definition = transactions.definition(invocation);
-		ThreadCommits watch = new ThreadCommits(call,
-				(definition != null) ? definition.getPropagationBehavior() : TransactionDefinition.PROPAGATION_SUPPORTS,
-				ThreadTransactions.isTransactionOpen() && !transactions.isIndependent(invocation));
-		TransactionListener.WATCH.set(watch);
+		ThreadCommits watch = new ThreadCommits(invocation, call, transactions);
+		INNERMOST.set(watch);
 		return watch::end;
 	}
 
-	void begun(TransactionExecution transaction) {
-		// What a method does beside the transaction of its caller is not its work
-		boolean counts = !this.inside || this.propagation == TransactionDefinition.PROPAGATION_NESTED
-				|| this.propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
-		if (counts && this.own == null && transaction instanceof TransactionStatus && !transaction.isReadOnly()) {
-			this.own = transaction;
-			this.begun = true;
-		}
-		if (this.outer != null) {
-			this.outer.begun(transaction);
+	static void begun(TransactionExecution transaction) {
+		ThreadCommits watch = INNERMOST.get();
+		if (watch != null && watch.own == null && transaction instanceof TransactionStatus
+				&& transaction.getTransactionName().equals(watch.ownName)) {
+			watch.own = transaction;
+			// With several transaction managers, only this shows that it is independent
+			watch.joined &= !watch.requiresNew;
 		}
 	}
 
-	void completed(TransactionExecution transaction, boolean committed) {
-		if (transaction == this.own) {
-			this.own = null;
-			this.call.ownCompleted(committed);
-		}
-		if (this.outer != null) {
-			this.outer.completed(transaction, committed);
+	static void completed(TransactionExecution transaction, boolean committed) {
+		ThreadCommits watch = INNERMOST.get();
+		if (watch != null && transaction == watch.own) {
+			watch.own = null;
+			watch.call.ownCompleted(committed);
 		}
 	}
 
 	private void end() {
 		if (this.outer != null) {
-			TransactionListener.WATCH.set(this.outer);
+			INNERMOST.set(this.outer);
 		}
 		else {
-			TransactionListener.WATCH.remove();
+			INNERMOST.remove();
 		}
-		// With several transaction managers, only this shows that the method had its own
-		boolean separate = this.begun && this.propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
-		if (this.inside && !separate && ThreadTransactions.isTransactionOpen()) {
-			JoinedCalls.current().add(this.call);
+		if (this.joined && TransactionLocks.isOpen()) {
+			this.call.joinCaller();
+			TransactionLocks.current().atEnd(this.call::callerCompleted);
 		}
 	}
 

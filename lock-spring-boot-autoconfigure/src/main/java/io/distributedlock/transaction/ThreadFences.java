@@ -3,6 +3,7 @@ package io.distributedlock.transaction;
 import java.util.concurrent.atomic.AtomicReference;
 
 import io.distributedlock.LockException;
+import io.distributedlock.transaction.TransactionLocks.State;
 import io.distributedlock.transaction.fence.FenceSettings;
 import io.distributedlock.transaction.fence.Fences;
 import org.jspecify.annotations.Nullable;
@@ -37,9 +38,10 @@ final class ThreadFences {
 
 	/**
 	 * Return the fences for a lock that is about to be acquired or entered.
+	 * @param independent whether its method will suspend the transaction of the thread
 	 * @throws IllegalStateException if it cannot be fenced here
 	 */
-	Fences forLock(String key) {
+	Fences forLock(String key, boolean independent) {
 		Fences used = this.fences.get();
 		if (used == null) {
 			if (this.settings == null || !ClassUtils.isPresent("org.springframework.jdbc.datasource.ConnectionHolder",
@@ -49,10 +51,11 @@ final class ThreadFences {
 							.formatted(LockException.printable(key)));
 			}
 			this.fences.compareAndSet(null, new Fences(key, this.settings, this.beans, this::reportsCommits));
-			return forLock(key);
+			return forLock(key, independent);
 		}
-		if (!ThreadTransactions.isTransactionOpen() || !TransactionLocks.current().isInIndependentCall()) {
-			used.refuseInTransaction(key);
+		if (!independent) {
+			State state = TransactionLocks.state();
+			used.refuseInTransaction(key, state == State.OPEN || state == State.COMPLETED);
 		}
 		return used;
 	}

@@ -1,7 +1,7 @@
 package io.distributedlock.transaction;
 
 import java.util.Collection;
-import java.util.IdentityHashMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
@@ -20,7 +20,9 @@ import io.distributedlock.once.OnceCall;
 import io.distributedlock.pool.ConnectionPool;
 import io.distributedlock.pool.HeldConnection;
 import io.distributedlock.pool.ThreadConnections;
+import io.distributedlock.transaction.TransactionLocks.State;
 import io.distributedlock.transaction.fence.FenceSettings;
+import io.distributedlock.transaction.resource.ThreadResources;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -31,8 +33,6 @@ import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.support.StaticListableBeanFactory;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecutionListener;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -58,15 +58,11 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	private static final Log logger = LogFactory.getLog(ThreadTransactions.class);
 
-	private static final boolean JPA_PRESENT = Stream
-		.of("org.springframework.orm.jpa.EntityManagerHolder", "jakarta.persistence.EntityManager")
-		.allMatch((name) -> ClassUtils.isPresent(name, ThreadTransactions.class.getClassLoader()));
-
 	private static final boolean HIKARI_PRESENT = Stream
 		.of("com.zaxxer.hikari.HikariDataSource", "org.springframework.jdbc.datasource.ConnectionHolder")
 		.allMatch((name) -> ClassUtils.isPresent(name, ThreadTransactions.class.getClassLoader()));
 
-	private final @Nullable ConnectionPools pools = HIKARI_PRESENT ? new ConnectionPools(JPA_PRESENT) : null;
+	private final @Nullable ConnectionPools pools = HIKARI_PRESENT ? new ConnectionPools() : null;
 
 	private final Warnings warnings = new Warnings();
 
@@ -104,7 +100,7 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 		StaleReadReports reports = new StaleReadReports(settings.refuse());
 		this.ownTransactions = ownTransactions;
 		this.ownPersistenceContext = settings.ownPersistenceContext();
-		this.contexts = JPA_PRESENT ? new PersistenceContexts(settings, reports, beans) : null;
+		this.contexts = ThreadResources.JPA_PRESENT ? new PersistenceContexts(settings, reports, beans) : null;
 		this.staleReads = new StaleReadCheck(reports, this.contexts);
 	}
 
@@ -128,20 +124,20 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	 * @throws Throwable if the call fails
 	 */
 	public @Nullable Object aroundLock(MethodInvocation invocation) throws Throwable {
-		if (!isTransactionOpen()) {
-			return (this.ownPersistenceContext && this.contexts != null && !isTransactionBound())
+		if (!TransactionLocks.isOpen()) {
+			return (this.ownPersistenceContext && this.contexts != null && !TransactionLocks.ownsResources())
 					? this.contexts.proceedWithout(invocation) : invocation.proceed();
 		}
 		TransactionLocks locks = TransactionLocks.current();
 		if (!this.ownTransactions.isIndependent(invocation)) {
 			return proceedInside(locks, invocation);
 		}
-		locks.beginIndependentCall();
+		locks.setIndependentCall(true);
 		try {
 			return invocation.proceed();
 		}
 		finally {
-			locks.endIndependentCall();
+			locks.setIndependentCall(false);
 		}
 	}
 
@@ -170,47 +166,63 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	@Override
 	public void beforeAcquire(LockSpec spec) {
+		State state = TransactionLocks.state();
+		boolean independent = isIndependent(state);
+		if (state == State.OPEN) {
+			// The fallback of an independent call runs in the transaction of the caller
+			TransactionLocks.current().setIndependentCall(independent);
+		}
 		if (spec.isFenced()) {
 			// Refuses the call before it waits
-			this.fences.forLock(spec.key());
+			this.fences.forLock(spec.key(), independent);
 		}
-		if (TransactionSynchronizationManager.getResourceMap().isEmpty()) {
+		if (ThreadResources.all().isEmpty()) {
 			// Only a connection or session of the thread can hold old data
 			return;
 		}
-		if (this.contexts != null && !isTransactionBound() && LockLease.current().isEmpty()) {
+		if (this.contexts != null && state == State.NONE && LockLease.current().isEmpty()) {
 			this.contexts.beforeWait((source) -> this.pools != null && this.pools.isWatched(source));
 		}
-		boolean transactional = isTransactionOpen();
-		if (!transactional || !TransactionLocks.current().isInIndependentCall()) {
-			this.staleReads.check(spec, invocation(), transactional);
+		if (!independent) {
+			this.staleReads.check(spec, invocation(), state == State.OPEN);
 		}
+	}
+
+	/**
+	 * Return whether the thread has a transaction, open or completed, and the method
+	 * whose locks it is acquiring will suspend it.
+	 */
+	private boolean isIndependent(State state) {
+		MethodInvocation invocation = invocation();
+		return (state == State.OPEN || state == State.COMPLETED) && invocation != null
+				&& this.ownTransactions.isIndependent(invocation);
 	}
 
 	@Override
 	public @Nullable Runnable fence(LockLease lease, BooleanSupplier applies) {
 		MethodInvocation invocation = invocation();
 		TransactionDefinition own = (invocation != null) ? this.ownTransactions.definition(invocation) : null;
-		return this.fences.forLock(lease.key()).announce(lease, applies, own != null && own.isReadOnly());
+		return this.fences.forLock(lease.key(), isIndependent(TransactionLocks.state()))
+			.announce(lease, applies, own != null && own.isReadOnly());
 	}
 
 	@Override
 	public void afterAcquire(Collection<LockSpec> specs) {
 		if (this.contexts != null) {
-			this.contexts.afterAcquire(new Acquisition(specs, invocation()),
-					isTransactionOpen() && TransactionLocks.current().isInIndependentCall());
+			this.contexts.afterAcquire(new Acquisition(specs, invocation()), isIndependent(TransactionLocks.state()));
 		}
 	}
 
 	@Override
 	public @Nullable Runnable beginLockedCode(Collection<LockSpec> specs, boolean acquired) {
-		if (this.contexts == null || TransactionSynchronizationManager.getResourceMap().isEmpty()) {
+		if (this.contexts == null || ThreadResources.all().isEmpty()) {
 			return null;
 		}
-		TransactionLocks transaction = isTransactionOpen() ? TransactionLocks.current() : null;
-		if (transaction != null && transaction.isInIndependentCall()) {
+		State state = TransactionLocks.state();
+		if (isIndependent(state)) {
 			return null;
 		}
+		TransactionLocks transaction = (state == State.OPEN) ? TransactionLocks.current() : null;
 		LockedSection section = LockedSection.current();
 		boolean underOtherLock = (transaction != null && transaction.areKept())
 				|| (section != null && !section.isOutermost());
@@ -237,18 +249,18 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	@Override
 	public @Nullable HeldConnection heldConnection() {
-		return (this.pools != null) ? this.pools.held(isTransactionBound()) : null;
+		return (this.pools != null) ? this.pools.held(TransactionLocks.ownsResources()) : null;
 	}
 
 	@Override
 	public @Nullable ConnectionPool neededPool() {
 		MethodInvocation invocation = invocation();
 		if (this.pools == null || invocation == null
-				|| !this.ownTransactions.beginsTransaction(invocation, isTransactionBound())) {
+				|| !this.ownTransactions.beginsTransaction(invocation, TransactionLocks.ownsResources())) {
 			return null;
 		}
 		// With open-in-view, the transaction uses the connection of the request
-		return (isTransactionBound() || heldConnection() == null) ? this.pools.only() : null;
+		return (TransactionLocks.ownsResources() || heldConnection() == null) ? this.pools.only() : null;
 	}
 
 	@Override
@@ -258,54 +270,17 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	@Override
 	public boolean postponeRelease(Runnable release) {
-		return isTransactionOpen() && TransactionLocks.current().keep(release);
+		return TransactionLocks.isOpen() && TransactionLocks.current().keep(release);
 	}
 
 	@Override
 	public void onRollback(Runnable action) {
-		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-
-			private final IdentityHashMap<Object, Boolean> laterSavepoints = new IdentityHashMap<>();
-
-			@Override
-			public void savepoint(Object savepoint) {
-				this.laterSavepoints.put(savepoint, true);
+		TransactionLocks.current().atEnd((committed) -> {
+			if (!committed) {
+				action.run();
 			}
-
-			@Override
-			public void savepointRollback(Object savepoint) {
-				if (!this.laterSavepoints.containsKey(savepoint)) {
-					action.run();
-				}
-			}
-
-			@Override
-			public void afterCompletion(int status) {
-				// After an unknown outcome, the caller gets an exception, too
-				if (status != STATUS_COMMITTED) {
-					action.run();
-				}
-			}
-
+			return CompletableFuture.completedFuture(null);
 		});
-	}
-
-	/**
-	 * Return whether the thread has a transaction that can keep locks. A completed
-	 * transaction cannot, as it accepts no synchronizations.
-	 */
-	static boolean isTransactionOpen() {
-		return TransactionSynchronizationManager.isActualTransactionActive()
-				&& TransactionSynchronizationManager.isSynchronizationActive();
-	}
-
-	/**
-	 * Return whether the thread has the resources of a transaction, even of one that has
-	 * completed and calls its listeners. They belong to its persistence context.
-	 */
-	private static boolean isTransactionBound() {
-		return TransactionSynchronizationManager.isActualTransactionActive()
-				|| TransactionSynchronizationManager.isSynchronizationActive();
 	}
 
 }

@@ -20,18 +20,12 @@ import org.springframework.transaction.TransactionStatus;
  */
 record TransactionListener(Object manager, ThreadFences fences) implements TransactionExecutionListener {
 
-	/**
-	 * The watch of the innermost method with {@code onceFor} that runs on this thread.
-	 */
-	static final ThreadLocal<@Nullable ThreadCommits> WATCH = new ThreadLocal<>();
-
 	@Override
 	public void afterBegin(TransactionExecution transaction, @Nullable Throwable beginFailure) {
-		ThreadCommits watch = WATCH.get();
-		if (watch != null && beginFailure == null) {
-			watch.begun(transaction);
+		if (beginFailure == null) {
+			ThreadCommits.begun(transaction);
 		}
-		if (beginFailure == null && ThreadTransactions.isTransactionOpen()) {
+		if (beginFailure == null && TransactionLocks.isOpen()) {
 			// A reactive transaction may begin on a thread that has a blocking one
 			boolean ofThread = transaction instanceof TransactionStatus && transaction.isNewTransaction();
 			TransactionLocks.current(this.manager, ofThread ? transaction : null);
@@ -61,10 +55,7 @@ record TransactionListener(Object manager, ThreadFences fences) implements Trans
 	}
 
 	private static void completed(TransactionExecution transaction, boolean committed) {
-		ThreadCommits watch = WATCH.get();
-		if (watch != null) {
-			watch.completed(transaction, committed);
-		}
+		ThreadCommits.completed(transaction, committed);
 		TransactionLocks.afterAllSynchronizations(transaction);
 	}
 

@@ -1,21 +1,28 @@
 package io.distributedlock.transaction;
 
 import java.util.ArrayList;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 
+import io.distributedlock.transaction.resource.ThreadResources;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.support.ResourceHolderSupport;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * The locks that a thread has released inside a transaction. They are kept until the
- * transaction has been committed or rolled back. Otherwise the next holder would read the
- * old data.
+ * The one record of the current thread's transaction: its {@link State state}, the locks
+ * that it keeps, and the actions that await its outcome. No other class asks Spring
+ * whether there is a transaction, because Spring's flags disagree after a commit.
+ * <p>
+ * A lock that is released inside the transaction is kept until the transaction has been
+ * committed or rolled back. Otherwise the next holder would read the old data.
  * <p>
  * Other synchronizations may still write when the transaction has completed, as a
  * {@code RedisTemplate} does, and no order puts this one behind them all. So the locks
@@ -48,7 +55,16 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	private final @Nullable TransactionLocks around = REPLACED.get();
 
-	private int independentCalls;
+	private final List<EndAction> actions = new ArrayList<>();
+
+	/**
+	 * How many actions came before each savepoint. An unknown one is older than all.
+	 */
+	private final IdentityHashMap<Object, Integer> savepoints = new IdentityHashMap<>(2);
+
+	private boolean independentCall;
+
+	private boolean committed;
 
 	private Map<Object, Object> resourcesAtSuspension = Map.of();
 
@@ -58,14 +74,57 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
-	 * Return the locks of the current transaction, which must be open.
+	 * Return the state of the current thread's transaction.
+	 */
+	static State state() {
+		boolean actual = TransactionSynchronizationManager.isActualTransactionActive();
+		if (TransactionSynchronizationManager.isSynchronizationActive()) {
+			return actual ? State.OPEN : State.EMPTY;
+		}
+		return (actual || hasResourceOfTransaction()) ? State.COMPLETED : State.NONE;
+	}
+
+	/**
+	 * If a listener of a completed transaction runs another one, Spring clears its flags,
+	 * and then binds the resources of the completed transaction again.
+	 */
+	private static boolean hasResourceOfTransaction() {
+		for (Object resource : ThreadResources.all().values()) {
+			if (resource instanceof ResourceHolderSupport holder && holder.isSynchronizedWithTransaction()) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	static boolean isOpen() {
+		return state() == State.OPEN;
+	}
+
+	/**
+	 * Return whether the resources of the thread belong to a transaction in any state,
+	 * and not just to its request.
+	 */
+	static boolean ownsResources() {
+		return state() != State.NONE;
+	}
+
+	/**
+	 * Return the isolation level that the current transaction has asked for, if any.
+	 */
+	static @Nullable Integer isolationLevel() {
+		return TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
+	}
+
+	/**
+	 * Return the record of the current transaction, which must be open.
 	 */
 	static TransactionLocks current() {
 		return current(null, null);
 	}
 
 	/**
-	 * Return the locks of the current transaction, which must be open.
+	 * Return the record of the current transaction, which must be open.
 	 * @param manager the transaction manager that has just begun the transaction, or null
 	 * if it is not known
 	 * @param execution the transaction, if {@link #afterAllSynchronizations} will be
@@ -83,26 +142,11 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
-	 * Record the start of a locked call that is independent of this transaction: the call
-	 * suspends the transaction before its body runs.
+	 * Set whether the locks that the thread releases next belong to a call that is
+	 * independent of this transaction: it suspends the transaction while its body runs.
 	 */
-	void beginIndependentCall() {
-		this.independentCalls++;
-	}
-
-	/**
-	 * Record the end of such a call, which has released its locks.
-	 */
-	void endIndependentCall() {
-		this.independentCalls--;
-	}
-
-	/**
-	 * Return whether such a call acquires or releases its locks now. While its body runs,
-	 * this is not the current transaction.
-	 */
-	boolean isInIndependentCall() {
-		return this.independentCalls > 0;
+	void setIndependentCall(boolean independentCall) {
+		this.independentCall = independentCall;
 	}
 
 	/**
@@ -119,11 +163,40 @@ final class TransactionLocks implements TransactionSynchronization {
 	 * @return whether the lock is kept
 	 */
 	boolean keep(Runnable release) {
-		if (isInIndependentCall()) {
+		if (this.independentCall) {
 			return false;
 		}
 		this.releases.add(release);
 		return true;
+	}
+
+	/**
+	 * Run an action once, when the work so far has been committed or rolled back, as a
+	 * whole or to an earlier savepoint. The locks are released after it.
+	 */
+	void atEnd(EndAction action) {
+		this.actions.add(action);
+	}
+
+	@Override
+	public void savepoint(Object savepoint) {
+		if (!this.actions.isEmpty()) {
+			this.savepoints.put(savepoint, this.actions.size());
+		}
+	}
+
+	@Override
+	public void savepointRollback(Object savepoint) {
+		runActions(this.savepoints.getOrDefault(savepoint, 0), false);
+	}
+
+	private void runActions(int from, boolean committed) {
+		if (from < this.actions.size()) {
+			List<EndAction> tail = this.actions.subList(from, this.actions.size());
+			List<EndAction> due = List.copyOf(tail);
+			tail.clear();
+			due.stream().map((action) -> action.start(committed)).toList().forEach(CompletableFuture::join);
+		}
 	}
 
 	/**
@@ -143,7 +216,7 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	@Override
 	public void suspend() {
-		this.resourcesAtSuspension = Map.copyOf(TransactionSynchronizationManager.getResourceMap());
+		this.resourcesAtSuspension = Map.copyOf(ThreadResources.all());
 		REPLACED.set(this);
 	}
 
@@ -191,8 +264,20 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	@Override
+	public void afterCommit() {
+		this.committed = true;
+	}
+
+	@Override
 	public void afterCompletion(int status) {
-		completed(this, status);
+		try {
+			// Code that has joined a completed transaction ends with an unknown status,
+			// as a failed commit does. Only the former has passed afterCommit.
+			runActions(0, status == STATUS_COMMITTED || (status == STATUS_UNKNOWN && this.committed));
+		}
+		finally {
+			completed(this, status);
+		}
 	}
 
 	private void completed(TransactionSynchronization synchronization, int status) {
@@ -234,6 +319,51 @@ final class TransactionLocks implements TransactionSynchronization {
 						ex);
 			}
 		}
+	}
+
+	/**
+	 * The states of a thread's transaction.
+	 */
+	enum State {
+
+		/**
+		 * The thread has no transaction.
+		 */
+		NONE,
+
+		/**
+		 * Spring shares resources as in a transaction, but will commit nothing, as with
+		 * {@code SUPPORTS} and {@code NOT_SUPPORTED}.
+		 */
+		EMPTY,
+
+		/**
+		 * The transaction will be committed or rolled back, and can keep locks.
+		 */
+		OPEN,
+
+		/**
+		 * The transaction calls its last listeners. It keeps no further locks, but the
+		 * thread still has its resources. A transaction without synchronization looks the
+		 * same.
+		 */
+		COMPLETED
+
+	}
+
+	/**
+	 * An action that awaits the outcome of a transaction.
+	 */
+	@FunctionalInterface
+	interface EndAction {
+
+		/**
+		 * Start the action. All that are due run at the same time.
+		 * @param committed whether the work before the action has been committed
+		 * @return a stage for which the transaction waits
+		 */
+		CompletableFuture<?> start(boolean committed);
+
 	}
 
 	/**

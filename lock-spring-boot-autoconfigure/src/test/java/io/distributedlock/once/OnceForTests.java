@@ -51,6 +51,8 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
@@ -212,6 +214,37 @@ class OnceForTests {
 	}
 
 	@Test
+	void methodThatCatchesTheRollbackOfAnotherHasSucceeded() throws Exception {
+		Callable<String> registerKnownCustomer = () -> {
+			assertThatIllegalStateException().isThrownBy(() -> inTransaction(() -> {
+				throw new IllegalStateException("duplicate key");
+			}));
+			return "paid";
+		};
+		this.orders.payWithoutTransaction(ID, registerKnownCustomer);
+		assertDuplicate(() -> this.orders.payWithoutTransaction(ID, PAID));
+		this.orders.paySuspending(ID, registerKnownCustomer);
+		assertDuplicate(() -> this.orders.paySuspending(ID, PAID));
+	}
+
+	@Test
+	void callThatJoinsACompletedTransactionHasSucceeded() throws Exception {
+		inTransaction(() -> {
+			TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+				@Override
+				public void afterCompletion(int status) {
+					new TransactionTemplate(OnceForTests.this.manager)
+						.executeWithoutResult((joined) -> OnceForTests.this.orders.confirm(ID));
+				}
+
+			});
+			return "commit";
+		});
+		assertThat(this.orders.confirm(ID)).isEqualTo("duplicate");
+	}
+
+	@Test
 	void rollbackToASavepointFailsOnlyTheCallsAfterIt() throws Exception {
 		TransactionTemplate nested = new TransactionTemplate(this.manager);
 		nested.setPropagationBehavior(TransactionDefinition.PROPAGATION_NESTED);
@@ -272,10 +305,8 @@ class OnceForTests {
 	@Test
 	void reactiveRollbackIsAFailure() {
 		TransactionalOperator transaction = TransactionalOperator.create(this.replies);
-		this.orders.stream(ID, transaction.execute((status) -> {
-			status.setRollbackOnly();
-			return Mono.just(1);
-		})).blockLast();
+		this.orders.charge(ID, declined()).block();
+		assertThat(this.orders.charge(ID, Mono.just("paid")).block()).isEqualTo("paid");
 		Flux<Integer> call = this.orders.stream(ID, Flux.just(1));
 		transaction.execute((status) -> call.doOnComplete(status::setRollbackOnly)).blockLast();
 		assertThat(transaction.transactional(call.concatWith(call.onErrorReturn(DuplicateCallException.class, 0)))
@@ -288,13 +319,13 @@ class OnceForTests {
 	void reactiveTransactionBesideThatOfTheMethodDoesNotCount() {
 		TransactionTemplate independent = new TransactionTemplate();
 		independent.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
-		Flux<Integer> audit = TransactionalOperator.create(this.replies, independent).transactional(Flux.just(1));
-		this.orders
-			.stream(ID,
-					TransactionalOperator.create(this.replies)
-						.execute((status) -> audit.doOnComplete(status::setRollbackOnly)))
-			.blockLast();
-		assertThat(this.orders.stream(ID, Flux.just(2)).blockLast()).isEqualTo(2);
+		TransactionalOperator audit = TransactionalOperator.create(this.replies, independent);
+		this.orders.charge(ID, declined().flatMap((result) -> audit.transactional(Mono.just(result)))).block();
+		Flux<Integer> rolledBack = audit.execute((status) -> Mono.just(1).doOnNext((one) -> status.setRollbackOnly()));
+		assertThat(this.orders.charge(ID, rolledBack.then(Mono.just("paid"))).block()).isEqualTo("paid");
+		assertDuplicate(this.orders.charge(ID, Mono.just("again"))::block);
+		assertThat(this.orders.stream(ID, rolledBack).blockLast()).isOne();
+		assertDuplicate(this.orders.stream(ID, rolledBack)::blockLast);
 	}
 
 	@Test
@@ -404,6 +435,16 @@ class OnceForTests {
 		return this.orders.transaction(work);
 	}
 
+	/**
+	 * Return normally from a reactive method whose transaction is rolled back.
+	 */
+	private Mono<String> declined() {
+		return Mono.fromSupplier(() -> {
+			this.replies.latest.get().setRollbackOnly();
+			return "declined";
+		});
+	}
+
 	private static String failTheCommit() {
 		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
 
@@ -465,6 +506,17 @@ class OnceForTests {
 		@DistributedLock(name = "order", key = "#id", onceFor = "1m")
 		@Transactional(value = "blocking", propagation = Propagation.NESTED)
 		String payNested(String id, Callable<String> work) throws Exception {
+			return work.call();
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m")
+		@Transactional(value = "blocking", propagation = Propagation.NOT_SUPPORTED)
+		String paySuspending(String id, Callable<String> work) throws Exception {
+			return work.call();
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m")
+		String payWithoutTransaction(String id, Callable<String> work) throws Exception {
 			return work.call();
 		}
 
@@ -573,6 +625,19 @@ class OnceForTests {
 	static class Replies extends AbstractReactiveTransactionManager {
 
 		private final transient AtomicReference<Mono<Void>> commit = new AtomicReference<>(Mono.empty());
+
+		private final transient AtomicReference<TransactionExecution> latest = new AtomicReference<>();
+
+		Replies() {
+			addListener(new TransactionExecutionListener() {
+
+				@Override
+				public void beforeBegin(TransactionExecution transaction) {
+					Replies.this.latest.set(transaction);
+				}
+
+			});
+		}
 
 		@Override
 		protected Object doGetTransaction(

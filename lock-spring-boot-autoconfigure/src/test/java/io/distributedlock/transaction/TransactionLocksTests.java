@@ -14,6 +14,7 @@ import io.distributedlock.LockMode;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.OnContention;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import org.awaitility.Awaitility;
@@ -195,6 +196,19 @@ class TransactionLocksTests {
 			locked.plain();
 			locked.transactional();
 			assertThat(locked.held("plain", "transactional")).isEmpty();
+		});
+	}
+
+	@Test
+	void keepsALockThatTheFallbackOfAnIndependentMethodTakes() {
+		run((locked, transaction) -> {
+			LockLease other = CompletableFuture.supplyAsync(() -> locked.locks().acquire(LockSpec.of("busy"))).join();
+			transaction.executeWithoutResult((status) -> {
+				locked.requiresNewOrElse(locked::plain);
+				assertThat(locked.held("plain")).isNotEmpty();
+			});
+			assertThat(locked.held("plain")).isEmpty();
+			other.release();
 		});
 	}
 
@@ -465,6 +479,15 @@ class TransactionLocksTests {
 		@Transactional(propagation = Propagation.REQUIRES_NEW)
 		void requiresNewAndThen(Runnable body) {
 			body.run();
+		}
+
+		@DistributedLock(name = "busy", waitTime = "0", onContention = OnContention.FALLBACK, fallback = "orElse")
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		void requiresNewOrElse(Runnable alternative) {
+		}
+
+		void orElse(Runnable alternative) {
+			alternative.run();
 		}
 
 		@DistributedLock(name = "not-supported")

@@ -14,8 +14,8 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.hibernate.HibernateContext;
+import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
-import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.FlushModeType;
 import org.jspecify.annotations.Nullable;
 
@@ -23,12 +23,8 @@ import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.dao.PessimisticLockingFailureException;
 import org.springframework.jdbc.datasource.ConnectionHolder;
-import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DataSourceUtils;
-import org.springframework.orm.jpa.EntityManagerHolder;
-import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionStatus;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -37,10 +33,8 @@ import org.springframework.util.ClassUtils;
  */
 final class FencedSource {
 
-	private static final boolean JPA_PRESENT = isPresent("org.springframework.orm.jpa.JpaTransactionManager")
-			&& isPresent("jakarta.persistence.EntityManager");
-
-	private static final boolean HIBERNATE_PRESENT = JPA_PRESENT && isPresent("org.hibernate.Session");
+	private static final boolean HIBERNATE_PRESENT = ThreadResources.JPA_PRESENT
+			&& ClassUtils.isPresent("org.hibernate.Session", FencedSource.class.getClassLoader());
 
 	private final String name;
 
@@ -63,24 +57,18 @@ final class FencedSource {
 	 * Return the source of a transaction manager, or null if it has none.
 	 */
 	static @Nullable FencedSource of(String name, Object manager, FenceSettings settings) {
-		DataSource source = (manager instanceof DataSourceTransactionManager jdbc) ? jdbc.getDataSource()
-				: (JPA_PRESENT ? Jpa.dataSource(manager) : null);
+		DataSource source = ThreadResources.dataSource(manager);
 		return (source != null) ? new FencedSource(name, manager, source, settings) : null;
-	}
-
-	private static boolean isPresent(String type) {
-		return ClassUtils.isPresent(type, FencedSource.class.getClassLoader());
 	}
 
 	/**
 	 * Return whether the current thread has a transaction on this source.
 	 */
-	boolean hasTransaction(String key) {
+	boolean hasTransaction(String key, boolean transactional) {
 		try {
 			// Another manager can hide the transaction from Spring's flag
-			return TransactionSynchronizationManager.getResource(this.source) instanceof ConnectionHolder holder
-					&& (TransactionSynchronizationManager.isActualTransactionActive()
-							|| (holder.getConnectionHandle() != null && !holder.getConnection().getAutoCommit()));
+			return ThreadResources.get(this.source) instanceof ConnectionHolder holder && (transactional
+					|| (holder.getConnectionHandle() != null && !holder.getConnection().getAutoCommit()));
 		}
 		catch (SQLException ex) {
 			throw failure(key, ex);
@@ -88,8 +76,9 @@ final class FencedSource {
 	}
 
 	void announce(Fence fence, LockLease lease) {
-		// A request that waited for a second connection could stall the pool
-		Connection ofRequest = (HIBERNATE_PRESENT && !TransactionSynchronizationManager.isActualTransactionActive())
+		// A request that waited for a second connection could stall the pool. But the
+		// connection of a transaction is not idle, even after its commit.
+		Connection ofRequest = (HIBERNATE_PRESENT && ThreadResources.get(this.source) == null)
 				? Jpa.idleConnection(this.manager) : null;
 		try {
 			if (ofRequest != null) {
@@ -140,10 +129,10 @@ final class FencedSource {
 	 */
 	void check(Collection<Fence> fences, TransactionStatus transaction, boolean outermost) {
 		String key = fences.iterator().next().key();
-		if (!TransactionSynchronizationManager.hasResource(this.source)) {
+		if (ThreadResources.get(this.source) == null) {
 			throw failure(key, new SQLException("The transaction has no JDBC connection. Set a JpaDialect."));
 		}
-		if (JPA_PRESENT && !transaction.isReadOnly() && Jpa.flushesAtCommit(this.manager)) {
+		if (ThreadResources.JPA_PRESENT && !transaction.isReadOnly() && Jpa.flushesAtCommit(this.manager)) {
 			// Otherwise the rows would be locked during the flush
 			transaction.flush();
 		}
@@ -197,33 +186,15 @@ final class FencedSource {
 	 */
 	private static final class Jpa {
 
-		static @Nullable DataSource dataSource(Object manager) {
-			return (manager instanceof JpaTransactionManager jpa) ? jpa.getDataSource() : null;
-		}
-
 		static boolean flushesAtCommit(Object manager) {
-			EntityManager entityManager = entityManager(manager);
+			EntityManager entityManager = ThreadResources.Jpa.entityManagerOf(manager);
 			return entityManager != null && entityManager.getFlushMode() == FlushModeType.AUTO;
 		}
 
 		static @Nullable Connection idleConnection(Object manager) {
-			EntityManager entityManager = entityManager(manager);
+			EntityManager entityManager = ThreadResources.Jpa.entityManagerOf(manager);
 			HibernateContext context = (entityManager != null) ? HibernateContext.of(entityManager) : null;
 			return (context != null && context.isIdle()) ? context.connection() : null;
-		}
-
-		private static @Nullable EntityManager entityManager(Object manager) {
-			EntityManagerFactory factory = (manager instanceof JpaTransactionManager jpa)
-					? jpa.getEntityManagerFactory() : null;
-			try {
-				return (factory != null
-						&& TransactionSynchronizationManager.getResource(factory) instanceof EntityManagerHolder holder
-						&& holder.getEntityManager().isOpen()) ? holder.getEntityManager() : null;
-			}
-			catch (IllegalStateException ex) {
-				// The holder of a stateless session has none
-				return null;
-			}
 		}
 
 	}

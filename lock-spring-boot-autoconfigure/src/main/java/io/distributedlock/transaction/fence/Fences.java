@@ -82,10 +82,12 @@ public final class Fences {
 	/**
 	 * Refuse a lock inside a transaction, unless its fence is already in place.
 	 * @param key the key of the lock
+	 * @param transactional whether Spring reports a transaction, open or completed
 	 * @throws IllegalStateException if the transaction may have read before the fence
 	 */
-	public void refuseInTransaction(String key) {
-		if (this.sources.values().stream().anyMatch((source) -> source.hasTransaction(key)) && find(key) == null) {
+	public void refuseInTransaction(String key, boolean transactional) {
+		if (this.sources.values().stream().anyMatch((source) -> source.hasTransaction(key, transactional))
+				&& find(key) == null) {
 			throw refusal(key, "its caller is in a transaction, which may have read before the fence was in place. "
 					+ "Take the lock before the transaction begins: put @Transactional on the locked method and not "
 					+ "on its callers, and take several fenced locks together.");

@@ -7,6 +7,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.Set;
 
+import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.Query;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -16,7 +17,6 @@ import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.NativeDetector;
 import org.springframework.orm.jpa.EntityManagerHolder;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
@@ -54,7 +54,7 @@ final class WatchedQueries implements InvocationHandler {
 			return;
 		}
 		ReflectionUtils.makeAccessible(ENTITY_MANAGER);
-		for (Object resource : TransactionSynchronizationManager.getResourceMap().values()) {
+		for (Object resource : ThreadResources.all().values()) {
 			if (resource.getClass() == EntityManagerHolder.class
 					&& ReflectionUtils.getField(ENTITY_MANAGER, resource) instanceof EntityManager entityManager
 					&& entityManager.isOpen() && session.equals(entityManager.getDelegate())) {

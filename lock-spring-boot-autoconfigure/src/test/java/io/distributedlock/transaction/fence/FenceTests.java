@@ -5,6 +5,7 @@ import java.sql.DatabaseMetaData;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -65,12 +66,14 @@ import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.mockito.ArgumentMatchers.contains;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
@@ -226,6 +229,34 @@ class FenceTests {
 			}));
 		});
 		assertThat(amount()).isOne();
+	}
+
+	@Test
+	void methodWithItsOwnTransactionIsFencedInEachListenerAfterACommit() {
+		List<Throwable> failures = new ArrayList<>();
+		Consumer<Runnable> listen = (listener) -> TransactionSynchronizationManager
+			.registerSynchronization(new TransactionSynchronization() {
+
+				@Override
+				public void afterCompletion(int status) {
+					failures.add(catchThrowable(listener::run));
+				}
+
+			});
+		commit(() -> {
+			listen.accept(() -> this.counter.runAlone(FenceTests::increment));
+			listen.accept(() -> this.counter.runAlone(FenceTests::increment));
+			listen.accept(() -> this.counter.runAlone(() -> {
+				increment();
+				pass(SOURCE);
+			}));
+			listen.accept(() -> this.counter.run(FenceTests::increment));
+		});
+		assertThat(amount()).isEqualTo(2);
+		assertThat(failures).satisfiesExactly((first) -> assertThat(first).isNull(),
+				(second) -> assertThat(second).isNull(),
+				(lost) -> assertThat(lost).isInstanceOf(LockLostException.class),
+				(joined) -> assertThat(joined).hasMessageContaining("its caller is in a transaction"));
 	}
 
 	@Test

@@ -1,0 +1,125 @@
+package io.distributedlock.transaction.resource;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+import javax.sql.DataSource;
+
+import io.distributedlock.InternalApi;
+import jakarta.persistence.EntityManager;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+
+/**
+ * The only reader of the resources that Spring has bound to the current thread.
+ *
+ * @since 0.1.0
+ * @hidden
+ */
+@InternalApi
+public final class ThreadResources {
+
+	/**
+	 * Whether {@link Jpa} may be used.
+	 */
+	public static final boolean JPA_PRESENT = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
+			&& isPresent("jakarta.persistence.EntityManager");
+
+	private ThreadResources() {
+	}
+
+	private static boolean isPresent(String type) {
+		return ClassUtils.isPresent(type, ThreadResources.class.getClassLoader());
+	}
+
+	/**
+	 * Return the resources of the thread, without those of suspended transactions.
+	 * @return the resources by their keys, such as data sources
+	 */
+	public static Map<Object, Object> all() {
+		return TransactionSynchronizationManager.getResourceMap();
+	}
+
+	/**
+	 * Return one resource of the thread.
+	 * @param key a data source or an entity manager factory, which may be a proxy
+	 * @return its holder, or null
+	 */
+	public static @Nullable Object get(Object key) {
+		return TransactionSynchronizationManager.getResource(key);
+	}
+
+	/**
+	 * Return the key under which a transaction manager binds its connections. Needs
+	 * Spring's support for JDBC.
+	 * @param manager the transaction manager
+	 * @return its data source, or null if it has none
+	 */
+	public static @Nullable DataSource dataSource(Object manager) {
+		if (manager instanceof DataSourceTransactionManager jdbc) {
+			return jdbc.getDataSource();
+		}
+		return (JPA_PRESENT && manager instanceof JpaTransactionManager jpa) ? jpa.getDataSource() : null;
+	}
+
+	/**
+	 * The persistence contexts among the resources. Loaded only if JPA and Spring's
+	 * support for it are present.
+	 *
+	 * @hidden
+	 */
+	@InternalApi
+	public static final class Jpa {
+
+		private Jpa() {
+		}
+
+		/**
+		 * Return the open entity managers of the thread.
+		 * @return the entity managers by their factories
+		 */
+		public static Map<Object, EntityManager> entityManagers() {
+			Map<Object, EntityManager> entityManagers = new LinkedHashMap<>();
+			all().forEach((factory, resource) -> {
+				EntityManager entityManager = entityManagerIn(resource);
+				if (entityManager != null) {
+					entityManagers.put(factory, entityManager);
+				}
+			});
+			return entityManagers;
+		}
+
+		/**
+		 * Return the entity manager that a transaction manager would use on this thread.
+		 * @param manager the transaction manager
+		 * @return the open entity manager, or null
+		 */
+		public static @Nullable EntityManager entityManagerOf(Object manager) {
+			Object factory = (manager instanceof JpaTransactionManager jpa) ? jpa.getEntityManagerFactory() : null;
+			return (factory != null) ? entityManagerIn(get(factory)) : null;
+		}
+
+		/**
+		 * Return the entity manager that a resource holds.
+		 * @param resource any resource
+		 * @return the open entity manager, or null
+		 */
+		public static @Nullable EntityManager entityManagerIn(@Nullable Object resource) {
+			try {
+				return (resource instanceof EntityManagerHolder holder && holder.getEntityManager().isOpen())
+						? holder.getEntityManager() : null;
+			}
+			catch (IllegalStateException ex) {
+				// The holder of a stateless session has none
+				return null;
+			}
+		}
+
+	}
+
+}
