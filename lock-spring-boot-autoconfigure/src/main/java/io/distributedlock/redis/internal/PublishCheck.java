@@ -38,7 +38,9 @@ public final class PublishCheck {
 				if (reply.equals("0")) {
 					return false;
 				}
-				if (!reply.isEmpty() && !RedisErrors.isTemporary(reply)) {
+				// An unknown error counts as a refusal here, as waiters that poll lose
+				// nothing but time
+				if (!reply.isEmpty() && !RedisErrors.hasTemporaryCode(reply)) {
 					throw new UnsupportedOperationException("PUBLISH in a script: " + reply);
 				}
 				return true;

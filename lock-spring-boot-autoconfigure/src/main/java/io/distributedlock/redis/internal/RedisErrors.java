@@ -2,6 +2,7 @@ package io.distributedlock.redis.internal;
 
 import java.net.ConnectException;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
@@ -14,15 +15,17 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.lettuce.core.RedisCommandExecutionException;
-import io.lettuce.core.RedisLoadingException;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.NestedExceptionUtils;
 
 /**
- * Distinguishes temporary errors of Redis from permanent ones by their error code. For an
- * error inside a script, some servers put the code at the start of the message and others
- * within it. Some leave it out if the user lacks a permission.
+ * Distinguishes refusals from temporary errors of Redis. Only the errors that are known
+ * to come from the configuration or from a fault in a script are refusals. A caller waits
+ * out all others, as servers and proxies keep adding errors for failovers and overload.
+ * <p>
+ * For an error inside a script, some servers put the error code at the start of the
+ * message and others within it. Some leave it out.
  *
  * @since 0.1.0
  * @hidden
@@ -32,13 +35,12 @@ public final class RedisErrors {
 
 	private static final Pattern WORD = Pattern.compile("\\b[A-Z]{3,}\\b");
 
+	/**
+	 * The codes of errors that pass, whatever their text says. That of {@code OOM} and
+	 * {@code MISCONF} sounds like a refusal.
+	 */
 	private static final Set<String> TEMPORARY = Set.of("LOADING", "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN",
 			"MOVED", "ASK", "BUSY", "OOM", "NOREPLICAS", "MISCONF");
-
-	/**
-	 * The start of the message, which may go on with the connections of a Cluster.
-	 */
-	private static final String TOO_MANY_CLIENTS = "ERR max number of clients";
 
 	/**
 	 * The lack of a permission. Redis 6.2 and 7, Redis 8 and Valkey use different words
@@ -100,14 +102,23 @@ public final class RedisErrors {
 	private static final Pattern UNSUPPORTED_IN_SCRIPT = Pattern
 		.compile("(?i)user_script.*syntax error|unknown \\w+ command called from|not allowed from script");
 
-	/**
-	 * The words of a proxy that has lost its server, perhaps after passing the command
-	 * on.
-	 */
-	private static final Pattern PROXY_FAILURE = Pattern.compile(
-			"(?i)\\b(upstream|backend|timed? ?out|broken pipe|unreachable|unavailable|no route|host is down|connection (refused|reset|closed|lost))\\b");
-
 	private static final Pattern DIFFERENT_SLOTS = Pattern.compile("\\bCROSSSLOT\\b|\\bsame slot\\b");
+
+	/**
+	 * An error of Lua itself, or a command with wrong arguments. The error of a command
+	 * has the position in the script, too, but after an {@code @}.
+	 */
+	private static final Pattern FAULT_IN_SCRIPT = Pattern
+		.compile("(?i)(?<!@)user_script:\\d+:|attempt to |bad argument|error compiling|bad lua script|syntax error"
+				+ "|wrong number of arg|arguments must be|invalid expire|not a valid|not an integer");
+
+	private static final Pattern WRONG_SETTING = Pattern
+		.compile("\\b(DENIED|NOPROTO|AUTH)\\b|(?i:password|authenticat|DB index|no such master)");
+
+	/**
+	 * The refusals besides those whose code has one of the {@link #REMEDIES}.
+	 */
+	private static final List<Pattern> REFUSALS = List.of(UNSUPPORTED, DIFFERENT_SLOTS, FAULT_IN_SCRIPT, WRONG_SETTING);
 
 	private RedisErrors() {
 	}
@@ -205,19 +216,20 @@ public final class RedisErrors {
 	}
 
 	private static boolean isRefusal(Throwable failure) {
-		return failure instanceof RedisCommandExecutionException && !(failure instanceof RedisLoadingException)
-				&& !isTemporary(String.valueOf(failure.getMessage()));
+		if (!(failure instanceof RedisCommandExecutionException)) {
+			return false;
+		}
+		String message = String.valueOf(failure.getMessage());
+		String code = code(message);
+		return code.isEmpty() ? REFUSALS.stream().anyMatch((refusal) -> refusal.matcher(message).find())
+				: REMEDIES.containsKey(code);
 	}
 
 	/**
-	 * Return whether an error reply may go away by itself.
-	 * @param message the error reply
-	 * @return whether another attempt is useful
+	 * Return whether an error reply is known to go away by itself.
 	 */
-	public static boolean isTemporary(String message) {
-		String code = code(message);
-		return TEMPORARY.contains(code) || message.startsWith(TOO_MANY_CLIENTS)
-				|| (code.isEmpty() && PROXY_FAILURE.matcher(message).find() && !UNSUPPORTED.matcher(message).find());
+	static boolean hasTemporaryCode(String message) {
+		return TEMPORARY.contains(code(message));
 	}
 
 	/**

@@ -24,7 +24,13 @@ class RedisErrorsTests {
 			"OOM command not allowed when used memory > 'maxmemory'.",
 			"ERR Error running script (call to f_1): @user_script:14: @user_script: 14: -OOM command not allowed",
 			"CLUSTERDOWN The cluster is down", "MASTERDOWN Link with MASTER is down", "LOADING Redis is loading",
-			"BUSY Redis is busy running a script.", "NOREPLICAS Not enough good replicas to write." })
+			"BUSY Redis is busy running a script.", "NOREPLICAS Not enough good replicas to write.",
+			"MISCONF Redis is configured to save RDB snapshots. Commands that may modify the data set are disabled",
+			"ERR Script attempted to execute a write command while the cluster is down and readonly script: 1f, on @user_script:14.",
+			"ERR Error running script (call to f_1): @user_script:14: @user_script: 14: Lua script attempted to execute a command while the cluster is down",
+			"ERR Script attempted to access a slot not served", "ERR Can not execute the command on a stale replica",
+			"UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)",
+			"REDIRECT 10.0.0.2:6379", "upstream failure", "ERR something else", "NEWCODE Something else" })
 	void temporaryErrorIsUnavailability(String message) {
 		assertThat(RedisErrors.translate(new RedisCommandExecutionException(message)))
 			.isInstanceOf(LockStoreUnavailableException.class)
@@ -52,7 +58,19 @@ class RedisErrorsTests {
 			"ERR bad lua script for redis cluster, all the keys that the script uses should be passed using the KEYS array|script_check_enable",
 			"ERR unknown command 'wait', with args beginning with: '1' '500'|min-replicas",
 			"ERR Error running script (call to f_1): @user_script:34: ERR syntax error|Redis 6.2",
-			"ERR something else|configuration" })
+			"user_script:31: attempt to compare nil with number|configuration",
+			"ERR user_script:1: Script attempted to access nonexistent global variable 'x' script: 1f, on @user_script:1.|configuration",
+			"ERR Error running script (call to f_1): @user_script:2: attempt to index a nil value|configuration",
+			"ERR Error compiling script (new function): unexpected symbol|configuration",
+			"ERR invalid expire time in 'set' command|configuration",
+			"ERR This Redis command is not allowed from script|Redis 6.2",
+			"CROSSSLOT Keys in request don't hash to the same slot|configuration",
+			"DENIED Redis is running in protected mode|configuration",
+			"NOPROTO unsupported protocol version|configuration",
+			"ERR AUTH <password> called without any password configured for the default user|configuration",
+			"ERR DB index is out of range|configuration", "ERR SELECT is not allowed in cluster mode|configuration",
+			"ERR This instance has cluster support disabled|configuration",
+			"ERR No such master with that name|configuration" })
 	void permanentErrorIsARefusalWithARemedy(String message, String remedy) {
 		assertThat(RedisErrors.translate(new RedisCommandExecutionException(message)))
 			.isInstanceOf(LockStoreException.class)
