@@ -47,8 +47,7 @@ final class CommandQueue {
 	private static final int BIG_SHARED_CALL = 64;
 
 	/**
-	 * Fewer commands are not worth a call between two replies, as Spring Boot observes
-	 * each call.
+	 * Fewer commands are not worth the cost of a call between two replies.
 	 */
 	private static final int EARLY_CALL = 12;
 
@@ -97,7 +96,7 @@ final class CommandQueue {
 		}
 		this.waitingCount.addAndGet(commands.size());
 		this.waiting.addAll(commands);
-		// A lone command is sent by its caller, and so appears in the caller's trace
+		// A lone command is sent by its caller, as there is nothing to gather
 		plan(isIdle() ? Runnable::run : this.sender);
 	}
 

@@ -80,7 +80,7 @@ final class PrimaryWatch {
 	 */
 	PrimaryWatch(PrimarySource source, RedisClient locks) {
 		this.source = source;
-		this.client = RedisClient.create(LockClientResources.unobserved(locks.getResources()));
+		this.client = RedisClient.create(LockClientResources.forPolling(locks.getResources()));
 		this.client.setOptions(locks.getOptions().mutate().autoReconnect(false).build());
 		this.thread = locks.getResources().eventExecutorGroup().next();
 		this.servers = source.servers().stream().map(Server::new).toList();

@@ -232,8 +232,8 @@ class LockConnectionFactoryTests {
 					LettuceClientConfiguration.builder().clientResources(application).build()));
 			ClientResources copy = factory.getClientConfiguration().getClientResources().orElseThrow();
 			assertThat(copy).usingRecursiveComparison()
-				.comparingOnlyFields("addressResolverGroup", "commandLatencyRecorder", "eventExecutorGroup",
-						"eventLoopGroupProvider", "socketAddressResolver", "timer", "tracing")
+				.comparingOnlyFields("addressResolverGroup", "eventExecutorGroup", "eventLoopGroupProvider",
+						"socketAddressResolver", "timer")
 				.isEqualTo(application);
 			factory.destroy();
 			assertThat(application.eventExecutorGroup().isShuttingDown()).isFalse();

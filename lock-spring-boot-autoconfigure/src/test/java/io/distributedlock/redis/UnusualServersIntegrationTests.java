@@ -6,6 +6,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 import io.distributedlock.LockLease;
@@ -20,9 +21,17 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.RedisClusterProcess;
 import io.distributedlock.testsupport.RedisEndpoint;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.ShardingProxy;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.tracing.MicrometerTracing;
+import io.micrometer.core.instrument.observation.DefaultMeterObservationHandler;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.micrometer.observation.ObservationRegistry;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -109,20 +118,63 @@ class UnusualServersIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "upstream failure", "ERR Connection timed out" })
-	void failureOfAProxyIsRetriedWithTheSameOwner(String error) {
+	@ValueSource(strings = { "upstream failure", "ERR Connection timed out", "ERR internal error" })
+	void unknownErrorIsRetriedWithTheSameOwner(String error) {
 		LockTemplate locks = startWithOneError(server(), error);
 		assertThat(locks.acquire(SPEC.withWaitTime(Duration.ofSeconds(10))).isHeld()).isTrue();
 	}
 
 	@Test
-	void unknownErrorLeavesNoLock() {
+	void faultInAScriptFailsAtOnceAndLeavesNoLock() {
 		RedisServerProcess redis = server();
-		LockTemplate locks = startWithOneError(redis, "ERR internal error");
-		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> locks.acquire(SPEC))
-			.withMessageContaining("internal error");
+		LockTemplate locks = startWithOneError(redis, "ERR user_script:7: attempt to call a nil value");
+		assertThatExceptionOfType(LockStoreException.class)
+			.isThrownBy(() -> locks.acquire(SPEC.withWaitTime(Duration.ofMinutes(1))))
+			.isExactlyInstanceOf(LockStoreException.class)
+			.withMessageContaining("attempt to call a nil value");
 		assertThat(redis.cli("GET", "lock:{k}:fence")).as("trace of the grant").isNotNull();
 		Awaitility.await().until(() -> redis.cli("GET", "lock:{k}") == null);
+	}
+
+	@Test
+	@Tag("full")
+	void callerWaitsWhileAClusterIsDownAndStillAllowsReads() {
+		RedisClusterProcess cluster = closing(RedisClusterProcess.start("--cluster-allow-reads-when-down", "yes"));
+		LockTemplate locks = start(this.stores.store(TestStores.cluster(cluster)));
+		RedisServerProcess first = cluster.masters().get(0);
+		LockSpec spec = LockSpec.of("b").withWaitTime(Duration.ofMinutes(1));
+		assertThat(cluster.masterOf("lock:{b}")).isSameAs(first);
+		first.cli("CLUSTER", "DELSLOTS", "0");
+		Awaitility.await().until(() -> String.valueOf(first.cli("CLUSTER", "INFO")).contains("cluster_state:fail"));
+		first.resetStats();
+		CompletableFuture<LockLease> lease = locks.acquireAsync(spec);
+		Awaitility.await().until(() -> lease.isDone() || first.commandCalls().getOrDefault("evalsha", 0L) >= 3);
+		assertThat(lease).isNotDone();
+		first.cli("CLUSTER", "ADDSLOTS", "0");
+		assertThat(lease.join().isHeld()).isTrue();
+	}
+
+	@Test
+	@Tag("full")
+	void commandsOfLocksAreNeitherTracedNorTimedButThoseOfTheApplicationAre() {
+		RedisServerProcess redis = server();
+		SimpleMeterRegistry meters = new SimpleMeterRegistry();
+		ObservationRegistry observations = ObservationRegistry.create();
+		observations.observationConfig().observationHandler(new DefaultMeterObservationHandler(meters));
+		ClientResources resources = ClientResources.builder()
+			.tracing(new MicrometerTracing(observations, "redis"))
+			.commandLatencyRecorder(
+					(local, remote, command, first, completion) -> meters.counter("latencies").increment())
+			.build();
+		this.cleanup.push(() -> resources.shutdown(0, 0, TimeUnit.SECONDS));
+		start(this.stores.store(TestStores.standalone(redis), (client) -> client.clientResources(resources)))
+			.acquire(SPEC)
+			.close();
+		assertThat(meters.getMeters()).isEmpty();
+		closing(RedisClient.create(resources, RedisURI.create(redis.host(), redis.port()))).connect().sync().get("k");
+		Awaitility.await()
+			.untilAsserted(() -> assertThat(meters.getMeters()).extracting((meter) -> meter.getId().getName())
+				.contains("lettuce", "latencies"));
 	}
 
 	@Test

@@ -6,7 +6,6 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.distributedlock.InternalApi;
-import io.lettuce.core.event.DefaultEventPublisherOptions;
 import io.lettuce.core.event.connection.ConnectionActivatedEvent;
 import io.lettuce.core.metrics.CommandLatencyRecorder;
 import io.lettuce.core.resource.ClientResources;
@@ -19,12 +18,15 @@ import io.netty.handler.flush.FlushConsolidationHandler;
 
 /**
  * Makes the client resources for locks. They have the threads and settings of the
- * application, with three differences:
+ * application, with these differences:
  * <ul>
  * <li>The next attempt to reconnect comes soon. By default Lettuce waits up to 30
  * seconds, but locks must be available soon after Redis is.
  * <li>Silent connections are closed: see {@link SilenceHandler}. Attempts to connect to a
  * silent host end as soon.
+ * <li>No command is sent twice: see {@link NoReplayHandler}.
+ * <li>Commands are neither traced nor timed. The observations of locks cover that time
+ * already, and polls would flood the traces and meters of the application.
  * <li>Events have their own bus, so that all of them are about connections for locks.
  * </ul>
  *
@@ -78,7 +80,7 @@ public final class LockClientResources {
 			}
 		});
 		ClientResources resources = application.map(LockClientResources::sharing)
-			.orElseGet(() -> ClientResources.builder().reconnectDelay(limited(Delay.exponential())))
+			.orElseGet(() -> unobserved().reconnectDelay(limited(Delay.exponential())))
 			.eventBus(events)
 			.nettyCustomizer(new Handlers(customizer, limits, cluster, warm))
 			.build();
@@ -87,31 +89,28 @@ public final class LockClientResources {
 	}
 
 	/**
-	 * Create client resources for polling, which would flood the traces and meters of the
-	 * application.
+	 * Create client resources for polling, whose events are not taken for those of the
+	 * connections that carry locks.
 	 * @param locks the resources for locks
 	 * @return client resources that own no threads
 	 */
-	public static ClientResources unobserved(ClientResources locks) {
-		return sharing(locks).eventBus(new ConnectionEvents())
-			.nettyCustomizer(locks.nettyCustomizer())
-			.commandLatencyRecorder(CommandLatencyRecorder.disabled())
-			.tracing(Tracing.disabled())
-			.build();
+	public static ClientResources forPolling(ClientResources locks) {
+		return sharing(locks).eventBus(new ConnectionEvents()).nettyCustomizer(locks.nettyCustomizer()).build();
 	}
 
 	private static ClientResources.Builder sharing(ClientResources application) {
-		return ClientResources.builder()
-			.addressResolverGroup(application.addressResolverGroup())
-			// The resources of the application publish them already
-			.commandLatencyPublisherOptions(DefaultEventPublisherOptions.disabled())
-			.commandLatencyRecorder(application.commandLatencyRecorder())
+		return unobserved().addressResolverGroup(application.addressResolverGroup())
 			.eventExecutorGroup(application.eventExecutorGroup())
 			.eventLoopGroupProvider(application.eventLoopGroupProvider())
 			.reconnectDelay(() -> limited(application.reconnectDelay()))
 			.socketAddressResolver(application.socketAddressResolver())
-			.timer(application.timer())
-			.tracing(application.tracing());
+			.timer(application.timer());
+	}
+
+	private static ClientResources.Builder unobserved() {
+		return ClientResources.builder()
+			.commandLatencyRecorder(CommandLatencyRecorder.disabled())
+			.tracing(Tracing.disabled());
 	}
 
 	private static Delay limited(Delay delay) {
@@ -127,7 +126,7 @@ public final class LockClientResources {
 	}
 
 	/**
-	 * Adds a {@link SilenceHandler} to each connection.
+	 * Adds a {@link SilenceHandler} and a {@link NoReplayHandler} to each connection.
 	 *
 	 * @param application the customizer of the application
 	 * @param limits the time limits
@@ -148,6 +147,7 @@ public final class LockClientResources {
 			// Before the application's handlers are added: those that it puts in front,
 			// for TLS or a tunnel, must be nearer to the socket
 			new SilenceHandler(this.limits).addTo(channel.pipeline());
+			NoReplayHandler.addTo(channel.pipeline());
 			this.application.afterChannelInitialized(channel);
 			LettuceThreads.add(Objects.requireNonNullElse(channel.eventLoop().parent(), channel.eventLoop()));
 			if (this.cluster) {
