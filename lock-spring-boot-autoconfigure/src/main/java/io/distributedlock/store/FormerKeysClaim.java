@@ -2,6 +2,9 @@ package io.distributedlock.store;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;
@@ -10,9 +13,10 @@ import org.jspecify.annotations.Nullable;
  * How far one owner has got with the former keys of its lock. All requests of the owner
  * carry the same claim, so the {@link FormerKeysStore} needs no table of owners.
  * <p>
- * Requests of one owner may overlap, and a store may repeat a release. So former keys
- * that were given back are never requested under the same tokens again: each
- * {@link Round} has its own.
+ * The requests of an owner {@link #inTurn take turns}, as one of them could otherwise
+ * give back the key or the place in a queue that another one counts on. A store may
+ * repeat a release, so former keys that were given back are never requested under the
+ * same owner tokens again.
  *
  * @since 0.1.0
  * @hidden
@@ -28,13 +32,30 @@ public final class FormerKeysClaim {
 	private final @Nullable TokenUse tokenUse;
 
 	/**
-	 * The rounds that are over, until the store confirms their release.
+	 * The former keys that were given back, until the store confirms their release.
 	 */
-	private final List<Round> unreleased = new ArrayList<>(0);
+	private final List<LeaseRequest> unreleased = new ArrayList<>(0);
 
-	private Round round = new Round(0, false);
+	/**
+	 * The number in the owner tokens of the former keys.
+	 */
+	private int round;
 
-	private AcquireReply.@Nullable Busy refusal;
+	/**
+	 * Whether the store may know these owner tokens.
+	 */
+	private boolean requested;
+
+	/**
+	 * Whether the former key may have been granted before the current one.
+	 */
+	private boolean early;
+
+	private @Nullable CompletionStage<AcquireReply> latestReply;
+
+	private boolean latestAwaitsItsTurn;
+
+	private volatile AcquireReply.@Nullable Busy refusal;
 
 	private volatile boolean ended;
 
@@ -75,74 +96,115 @@ public final class FormerKeysClaim {
 		return (this.tokenUse != null) ? this.tokenUse.size() : 1 + this.keys.size();
 	}
 
-	synchronized Round round() {
-		return this.round;
+	/**
+	 * Make a request as soon as the one before it has ended. All requests that arrive
+	 * meanwhile share one reply. It comes from a later request to the store, so their
+	 * lease lasts no shorter than they assume.
+	 * @param request is told whether it is the first one of this owner
+	 */
+	CompletionStage<AcquireReply> inTurn(Function<Boolean, CompletionStage<AcquireReply>> request) {
+		CompletableFuture<Boolean> turn = new CompletableFuture<>();
+		CompletableFuture<AcquireReply> reply = turn.thenCompose(request);
+		CompletionStage<AcquireReply> before;
+		synchronized (this) {
+			before = this.latestReply;
+			if (before != null && this.latestAwaitsItsTurn) {
+				return before;
+			}
+			this.latestReply = reply;
+			this.latestAwaitsItsTurn = before != null;
+		}
+		if (before == null) {
+			turn.complete(true);
+			return reply;
+		}
+		before.whenComplete((ignored, failure) -> {
+			synchronized (this) {
+				this.latestAwaitsItsTurn = false;
+			}
+			turn.complete(false);
+		});
+		return reply;
 	}
 
 	/**
-	 * Return the requests for the former keys in a round.
+	 * Return the requests for the former keys.
 	 */
-	List<LeaseRequest> requests(LeaseRequest request, Round round) {
+	synchronized List<LeaseRequest> requests(LeaseRequest request) {
 		List<LeaseRequest> requests = new ArrayList<>(this.keys.size());
 		for (int i = 0; i < this.keys.size(); i++) {
-			String owner = FormerKeysTokens.forFormerKey(request.owner(), round.number, i);
+			String owner = FormerKeysTokens.forFormerKey(request.owner(), this.round, i);
 			requests.add(new LeaseRequest(this.keys.get(i), owner, request.ttl(), request.waited()));
 		}
 		return requests;
 	}
 
 	/**
-	 * Record that the owner holds all keys.
-	 * @return false if another request has given them back meanwhile
+	 * Record that the former keys are requested.
+	 * @param early whether the owner is not yet known to hold the current key
+	 * @return the requests to send
 	 */
-	synchronized boolean grant(Round round) {
-		round.granted |= round == this.round && this.refusal == null;
-		return round.granted && round == this.round;
+	synchronized List<LeaseRequest> request(LeaseRequest request, boolean early) {
+		this.requested = true;
+		this.early |= early;
+		return requests(request);
 	}
 
 	/**
-	 * End a round whose keys are to be given back, unless an overlapping request has been
-	 * granted in it.
-	 * @param wasGranted whether the round was granted before this request began
-	 * @param holdsCurrent whether the owner holds the current key
+	 * Record that the store has replied for the former keys.
+	 * @return whether they may have been granted before the current key
 	 */
-	synchronized void end(Round round, boolean wasGranted, boolean holdsCurrent) {
-		if (round == this.round && round.requested && round.granted == wasGranted) {
-			this.unreleased.add(round);
-			this.round = new Round(round.number + 1, holdsCurrent);
+	synchronized boolean replied() {
+		boolean wasEarly = this.early;
+		this.early = false;
+		return wasEarly;
+	}
+
+	/**
+	 * Go on with new owner tokens, as the store has kept nothing under the present ones.
+	 */
+	synchronized void nextRound() {
+		this.round++;
+		this.requested = false;
+		this.early = false;
+	}
+
+	/**
+	 * Give up the former keys, and the places in their queues. They are then
+	 * {@link #unreleased}.
+	 */
+	synchronized void giveBack(LeaseRequest request) {
+		if (this.requested) {
+			this.unreleased.addAll(requests(request));
+			nextRound();
 		}
+	}
+
+	synchronized List<LeaseRequest> unreleased() {
+		return this.unreleased.isEmpty() ? List.of() : List.copyOf(this.unreleased);
+	}
+
+	synchronized void released(LeaseRequest former) {
+		this.unreleased.remove(former);
+	}
+
+	/**
+	 * Return the requests for the former keys, or none if they were not sent.
+	 */
+	synchronized List<LeaseRequest> requested(LeaseRequest request) {
+		return this.requested ? requests(request) : List.of();
 	}
 
 	/**
 	 * Record that a former key is busy for an owner that does not wait. It gives back its
 	 * current key, whose token cannot change, so the refusal is final.
 	 */
-	synchronized void refuse(AcquireReply.Busy busy) {
-		if (!this.round.granted) {
-			this.refusal = busy;
-		}
+	void refuse(AcquireReply.Busy busy) {
+		this.refusal = busy;
 	}
 
-	synchronized AcquireReply.@Nullable Busy refusal() {
+	AcquireReply.@Nullable Busy refusal() {
 		return this.refusal;
-	}
-
-	/**
-	 * Record that a request has ended. If its round is over, the store may have read it
-	 * after the release.
-	 */
-	synchronized void requestEnded(Round round) {
-		if (round != this.round && !this.unreleased.contains(round)) {
-			this.unreleased.add(round);
-		}
-	}
-
-	synchronized List<Round> unreleased() {
-		return List.copyOf(this.unreleased);
-	}
-
-	synchronized void released(Round round) {
-		this.unreleased.remove(round);
 	}
 
 	/**
@@ -159,60 +221,6 @@ public final class FormerKeysClaim {
 	@Override
 	public String toString() {
 		return this.keys.toString();
-	}
-
-	/**
-	 * One attempt to get the former keys.
-	 */
-	static final class Round {
-
-		private final int number;
-
-		private volatile boolean requested;
-
-		private volatile boolean granted;
-
-		private volatile boolean afterCurrent;
-
-		private Round(int number, boolean afterCurrent) {
-			this.number = number;
-			this.afterCurrent = afterCurrent;
-		}
-
-		/**
-		 * Record that the former keys are requested.
-		 * @param holdsCurrent whether the owner is known to hold the current key
-		 */
-		void request(boolean holdsCurrent) {
-			if (holdsCurrent && !this.requested) {
-				this.afterCurrent = true;
-			}
-			this.requested = true;
-		}
-
-		/**
-		 * Record that the owner holds the current key, and waits for a former one.
-		 */
-		void waits() {
-			this.afterCurrent = true;
-		}
-
-		boolean isRequested() {
-			return this.requested;
-		}
-
-		boolean isGranted() {
-			return this.granted;
-		}
-
-		/**
-		 * Return whether a grant of the former keys is known to follow that of the
-		 * current key.
-		 */
-		boolean isAfterCurrent() {
-			return this.afterCurrent;
-		}
-
 	}
 
 }

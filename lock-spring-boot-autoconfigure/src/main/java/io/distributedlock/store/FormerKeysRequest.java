@@ -4,11 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.AcquireReply.Granted;
-import io.distributedlock.store.FormerKeysClaim.Round;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A request of the engine for a lock with former keys, as requests for each key.
@@ -39,46 +38,64 @@ final class FormerKeysRequest implements KeyGroup {
 	}
 
 	/**
-	 * Acquire all keys.
-	 * @param together whether to request the former key in the same round trip. Not for
-	 * owners that do not wait: two of them could get one key each, and both give up
+	 * Acquire all keys. Only the first request of an owner asks for both at once: if it
+	 * fails, the lock is contended, and the owner would take the former key from the next
+	 * holder. Owners that do not wait never ask for both, as two of them could get one
+	 * key each, and both give up.
 	 */
-	CompletionStage<AcquireReply> acquire(boolean enqueue, boolean together) {
-		if (this.claim.refusal() != null) {
-			return conclude(null, enqueue);
-		}
-		Round round = this.claim.round();
-		boolean wasGranted = round.isGranted();
-		CompletionStage<AcquireReply> first = this.store.acquire(this.current, enqueue);
-		CompletionStage<@Nullable AcquireReply> reply;
-		if (together && this.claim.keys().size() == 1) {
-			round.request(false);
-			reply = first.thenCombine(acquireFormer(this.claim.requests(this.request, round), enqueue),
-					(ofCurrent, ofFormer) -> decide(round, wasGranted, ofCurrent, ofFormer, enqueue));
-		}
-		else {
-			reply = first
-				.thenCompose((ofCurrent) -> acquireAfter(ofCurrent, round, enqueue).<@Nullable AcquireReply>thenApply(
-						(ofFormer) -> decide(round, wasGranted, ofCurrent, ofFormer, enqueue)));
-		}
-		return reply.whenComplete((decided, failure) -> {
-			this.claim.requestEnded(round);
-			releaseEndedRounds(new ArrayList<>());
-		}).thenCompose((decided) -> conclude(decided, enqueue));
-	}
-
-	private CompletionStage<AcquireReply> acquireAfter(AcquireReply ofCurrent, Round round, boolean enqueue) {
-		if (!(ofCurrent instanceof Granted)) {
-			return CompletableFuture.completedFuture(ofCurrent);
-		}
-		round.request(true);
-		return acquireFormer(this.claim.requests(this.request, round), enqueue);
+	CompletionStage<AcquireReply> acquire(boolean enqueue) {
+		return this.claim.inTurn((first) -> {
+			Busy refusal = this.claim.refusal();
+			if (refusal != null) {
+				return refuse(refusal);
+			}
+			if (first && enqueue && this.claim.keys().size() == 1) {
+				return acquireBoth();
+			}
+			return this.store.acquire(this.current, enqueue).thenCompose((reply) -> afterCurrent(reply, enqueue));
+		});
 	}
 
 	/**
-	 * Acquire former keys in their order, up to the first that is busy.
+	 * Ask for both keys in one round trip. The owner takes no place in the queue of the
+	 * former key, so there is nothing to give back if both are busy.
 	 */
-	private CompletionStage<AcquireReply> acquireFormer(List<LeaseRequest> requests, boolean enqueue) {
+	private CompletionStage<AcquireReply> acquireBoth() {
+		LeaseRequest former = this.claim.request(this.request, true).get(0);
+		return this.store.acquire(this.current, true)
+			.thenCombine(this.store.acquire(former, false), this::afterBoth)
+			.thenCompose(Function.identity());
+	}
+
+	private CompletionStage<AcquireReply> afterBoth(AcquireReply ofCurrent, AcquireReply ofFormer) {
+		if (ofFormer instanceof Busy) {
+			this.claim.nextRound();
+		}
+		else if (ofCurrent instanceof Granted granted) {
+			return afterFormer(granted, ofFormer, true);
+		}
+		return afterCurrent(ofCurrent, true);
+	}
+
+	private CompletionStage<AcquireReply> afterCurrent(AcquireReply ofCurrent, boolean enqueue) {
+		if (ofCurrent instanceof Granted granted) {
+			// A key whose release has failed would keep this owner out, too
+			sendUnreleased();
+			return acquireFormer(enqueue).thenCompose((ofFormer) -> afterFormer(granted, ofFormer, enqueue));
+		}
+		// A quorum names the owner itself if it has granted an earlier request
+		if (!(ofCurrent instanceof Busy busy && busy.holder().equals(this.request.owner()))) {
+			this.claim.giveBack(this.request);
+		}
+		sendUnreleased();
+		return CompletableFuture.completedFuture(ofCurrent);
+	}
+
+	/**
+	 * Acquire the former keys in their order, up to the first that is busy.
+	 */
+	private CompletionStage<AcquireReply> acquireFormer(boolean enqueue) {
+		List<LeaseRequest> requests = this.claim.request(this.request, false);
 		CompletionStage<AcquireReply> reply = this.store.acquire(requests.get(0), enqueue);
 		for (LeaseRequest next : requests.subList(1, requests.size())) {
 			reply = reply.thenCompose((before) -> (before instanceof Granted) ? this.store.acquire(next, enqueue)
@@ -87,47 +104,31 @@ final class FormerKeysRequest implements KeyGroup {
 		return reply;
 	}
 
-	/**
-	 * Return the reply for the engine, or null if the keys must be requested again.
-	 */
-	private @Nullable AcquireReply decide(Round round, boolean wasGranted, AcquireReply ofCurrent,
-			AcquireReply ofFormer, boolean enqueue) {
-		if (!(ofCurrent instanceof Granted granted)) {
-			// A quorum names the owner itself if it has granted an earlier request
-			if (!(ofCurrent instanceof Busy busy && busy.holder().equals(this.request.owner()))) {
-				this.claim.end(round, wasGranted, false);
-			}
-			return ofCurrent;
-		}
-		if (ofFormer instanceof Granted former) {
-			if (former.fencingToken() < granted.fencingToken() && !round.isAfterCurrent() && !round.isGranted()) {
-				// A holder of the current key alone may have come in between
-				this.claim.end(round, false, true);
-				return null;
-			}
-			return this.claim.grant(round) ? former : null;
+	private CompletionStage<AcquireReply> afterFormer(Granted ofCurrent, AcquireReply ofFormer, boolean enqueue) {
+		boolean early = this.claim.replied();
+		if (early && ofFormer instanceof Granted former && former.fencingToken() < ofCurrent.fencingToken()) {
+			// A holder of the current key alone may have come in between
+			this.claim.giveBack(this.request);
+			return afterCurrent(ofCurrent, enqueue);
 		}
 		if (ofFormer instanceof Busy busy) {
-			round.waits();
-			if (this.claim.requests(this.request, round)
-				.stream()
-				.anyMatch((own) -> own.owner().equals(busy.holder()))) {
-				return new Busy(this.request.owner(), busy.remaining(), busy.queued(), busy.heldFor());
+			if (this.claim.requests(this.request).stream().anyMatch((own) -> own.owner().equals(busy.holder()))) {
+				return CompletableFuture
+					.completedFuture(new Busy(this.request.owner(), busy.remaining(), busy.queued(), busy.heldFor()));
 			}
 			if (!enqueue) {
-				this.claim.refuse(busy);
+				return refuse(busy);
 			}
 		}
-		return ofFormer;
+		return CompletableFuture.completedFuture(ofFormer);
 	}
 
-	private CompletionStage<AcquireReply> conclude(@Nullable AcquireReply decided, boolean enqueue) {
-		Busy refusal = this.claim.refusal();
-		if (refusal != null) {
-			// The engine sends no release for an owner that was not queued
-			return release().thenApply((released) -> refusal);
-		}
-		return (decided != null) ? CompletableFuture.completedFuture(decided) : acquire(enqueue, enqueue);
+	/**
+	 * Release the keys, as the engine sends no release for an owner that was not queued.
+	 */
+	private CompletionStage<AcquireReply> refuse(Busy refusal) {
+		this.claim.refuse(refusal);
+		return release().thenApply((released) -> refusal);
 	}
 
 	/**
@@ -136,7 +137,7 @@ final class FormerKeysRequest implements KeyGroup {
 	@Override
 	public List<LeaseRequest> renewals() {
 		List<LeaseRequest> all = new ArrayList<>(List.of(this.current));
-		all.addAll(this.claim.requests(this.request, this.claim.round()));
+		all.addAll(this.claim.requests(this.request));
 		return all;
 	}
 
@@ -170,7 +171,7 @@ final class FormerKeysRequest implements KeyGroup {
 		// A renewal that overlaps must not release the keys that are still to come
 		this.claim.markEnded();
 		List<CompletionStage<Boolean>> replies = new ArrayList<>(List.of(this.store.transfer(this.current, successor)));
-		for (LeaseRequest former : this.claim.requests(this.request, this.claim.round())) {
+		for (LeaseRequest former : this.claim.requests(this.request)) {
 			// Only a refusal of the first key may be thrown: it leaves the lock unchanged
 			replies.add(CompletableFuture.completedFuture(former)
 				.thenCompose((one) -> this.store.transfer(one, successor)));
@@ -185,24 +186,27 @@ final class FormerKeysRequest implements KeyGroup {
 	 */
 	private CompletionStage<Boolean> end(boolean keep) {
 		this.claim.markEnded();
-		List<CompletionStage<Boolean>> replies = new ArrayList<>(2);
-		releaseEndedRounds(replies);
-		Round round = this.claim.round();
-		if (round.isRequested()) {
-			this.claim.requests(this.request, round).forEach((former) -> replies.add(send(former, keep)));
-		}
+		// In this order, a key that is given back meanwhile is in one of the two lists
+		List<LeaseRequest> requested = this.claim.requested(this.request);
+		List<CompletionStage<Boolean>> replies = sendUnreleased();
+		requested.forEach((former) -> replies.add(send(former, keep)));
 		replies.add(send(this.current, keep));
 		return all(replies);
 	}
 
-	private void releaseEndedRounds(List<CompletionStage<Boolean>> replies) {
-		for (Round round : this.claim.unreleased()) {
-			List<LeaseRequest> requests = this.claim.requests(this.request, round);
-			replies.add(all(requests.stream().map((former) -> send(former, false)).toList()).thenApply((held) -> {
-				this.claim.released(round);
+	/**
+	 * Release the former keys that were given back.
+	 * @return stages that complete with true when the store has confirmed a release
+	 */
+	private List<CompletionStage<Boolean>> sendUnreleased() {
+		List<CompletionStage<Boolean>> replies = new ArrayList<>(2);
+		for (LeaseRequest former : this.claim.unreleased()) {
+			replies.add(send(former, false).thenApply((held) -> {
+				this.claim.released(former);
 				return true;
 			}));
 		}
+		return replies;
 	}
 
 	/**

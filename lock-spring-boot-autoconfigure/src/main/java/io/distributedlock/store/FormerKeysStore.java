@@ -57,7 +57,7 @@ public final class FormerKeysStore implements LockStore {
 			if (claim == null) {
 				return this.store.acquire(request, enqueue);
 			}
-			return new FormerKeysRequest(this.store, request, claim).acquire(enqueue, enqueue).thenApply((reply) -> {
+			return new FormerKeysRequest(this.store, request, claim).acquire(enqueue).thenApply((reply) -> {
 				if (reply instanceof AcquireReply.Busy) {
 					remember(request.key(), claim.keys());
 				}

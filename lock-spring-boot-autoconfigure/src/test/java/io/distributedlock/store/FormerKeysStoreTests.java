@@ -105,6 +105,85 @@ class FormerKeysStoreTests {
 	}
 
 	@Test
+	void waiterAsksForTheFormerKeyOnlyAtFirstAndWhenItHasTheCurrentOne() {
+		LeaseRequest holder = request(1, FORMER);
+		LeaseRequest waiter = request(2, FORMER);
+		this.store.acquire(holder, true);
+		this.keys.roundTrip();
+		this.keys.commands.clear();
+		for (int i = 0; i < 3; i++) {
+			this.store.acquire(waiter, true);
+			this.keys.roundTrip();
+		}
+		assertThat(this.keys.commands).containsExactly(CURRENT, FORMER, CURRENT, CURRENT);
+		this.store.release(holder);
+		this.keys.roundTrip();
+		this.keys.commands.clear();
+		CompletionStage<AcquireReply> reply = this.store.acquire(waiter, true);
+		this.keys.finish(new Random(1));
+		assertThat(join(reply)).isInstanceOf(Granted.class);
+		assertThat(this.keys.commands).containsExactly(CURRENT, FORMER);
+	}
+
+	/**
+	 * An owner without that place would get no hint, and leave the lock unused until it
+	 * asks again by itself.
+	 */
+	@Test
+	void overlappingRequestsLeaveTheHolderOfTheCurrentKeyItsPlaceForTheFormerOne() {
+		int waits = 0;
+		for (int seed = 0; seed < 500; seed++) {
+			reset();
+			LeaseRequest leaving = new LeaseRequest(CURRENT, "other#1", TTL);
+			this.keys.locks.acquire(leaving, false);
+			this.keys.locks.acquire(new LeaseRequest(FORMER, "other#2", TTL), false);
+			LeaseRequest request = request(1, FORMER);
+			List<AcquireReply> replies = new ArrayList<>();
+			this.store.acquire(request, true).thenAccept(replies::add);
+			this.keys.steps.add(() -> {
+				this.keys.locks.release(leaving);
+				this.store.acquire(request, true).thenAccept(replies::add);
+			});
+			this.keys.finish(new Random(seed));
+			if (replies.stream().anyMatch((reply) -> ((Busy) reply).holder().equals("other#2"))) {
+				assertThat(join(this.keys.inspect(FORMER)).waiting()).as("seed %d", seed).isOne();
+				waits++;
+			}
+		}
+		assertThat(waits).isEqualTo(500);
+	}
+
+	@Test
+	void requestsThatArriveDuringAnotherOneShareTheNext() {
+		this.keys.locks.acquire(new LeaseRequest(CURRENT, "other#1", TTL), false);
+		LeaseRequest request = request(1, FORMER);
+		List<CompletionStage<AcquireReply>> replies = Stream.generate(() -> this.store.acquire(request, false))
+			.limit(10)
+			.toList();
+		this.keys.finish(new Random(1));
+		assertThat(replies).allMatch((reply) -> join(reply) instanceof Busy);
+		assertThat(this.keys.commands).containsExactly(CURRENT, CURRENT);
+	}
+
+	@Test
+	void tokenIsAboveThatOfAHolderBetweenTheTwoGrantsAfterALostReply() {
+		LeaseRequest request = request(1, FORMER);
+		this.keys.losesRequestsFor = CURRENT;
+		CompletionStage<AcquireReply> failed = this.store.acquire(request, true);
+		this.keys.finish(new Random(1));
+		assertThat(failed).isCompletedExceptionally();
+		this.keys.losesRequestsFor = "";
+		LeaseRequest other = new LeaseRequest(CURRENT, "other#1", TTL);
+		long between = ((Granted) join(this.keys.locks.acquire(other, false))).fencingToken();
+		this.keys.locks.release(other);
+		CompletionStage<AcquireReply> reply = this.store.acquire(request, true);
+		while (!this.keys.steps.isEmpty()) {
+			this.keys.steps.remove(0).run();
+		}
+		assertThat(((Granted) join(reply)).fencingToken()).isGreaterThan(between);
+	}
+
+	@Test
 	void releaseRepeatsTheReturnOfAFormerKeyThatFailed() {
 		this.keys.locks.acquire(new LeaseRequest(CURRENT, "other#1", TTL), false);
 		LeaseRequest request = request(1, FORMER);
@@ -176,7 +255,14 @@ class FormerKeysStoreTests {
 
 		private final List<Runnable> steps = new ArrayList<>();
 
+		/**
+		 * The keys of the acquisitions and releases.
+		 */
+		private final List<String> commands = new ArrayList<>();
+
 		private boolean losesReleases;
+
+		private String losesRequestsFor = "";
 
 		void roundTrip() {
 			for (int left = 2 * this.steps.size(); left > 0; left--) {
@@ -211,6 +297,10 @@ class FormerKeysStoreTests {
 		@Override
 		public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
 			assertThat(request.formerKeys()).isNull();
+			if (request.key().equals(this.losesRequestsFor)) {
+				return CompletableFuture.failedFuture(new LockStoreUnavailableException("lost", null));
+			}
+			this.commands.add(request.key());
 			return later(() -> this.locks.acquire(request, enqueue));
 		}
 
@@ -219,6 +309,7 @@ class FormerKeysStoreTests {
 			if (this.losesReleases) {
 				throw new LockStoreUnavailableException("lost", null);
 			}
+			this.commands.add(request.key());
 			return later(() -> this.locks.release(request));
 		}
 
