@@ -334,7 +334,8 @@ public interface LockOperations {
 	 * @param token the token
 	 * @return the outcome
 	 * @throws InvalidLockTokenException if the token does not hold this lock
-	 * @throws LockNotAcquiredException if another call uses the token
+	 * @throws LockNotAcquiredException if another call uses the token for the whole wait
+	 * time of the lock
 	 * @throws LockStoreException if the store could not check the token
 	 * @throws UnsupportedOperationException by default
 	 * @since 0.1.0

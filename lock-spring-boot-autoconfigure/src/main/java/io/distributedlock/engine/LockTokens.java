@@ -198,14 +198,18 @@ final class LockTokens {
 	/**
 	 * Begin a use, as a lease of the current thread.
 	 */
-	LeaseHandle begin(LockSpec wanted, LockToken token) {
+	LeaseHandle begin(LockSpec spec, LockToken token) {
+		return begin(spec, token, Duration.ZERO);
+	}
+
+	private LeaseHandle begin(LockSpec wanted, LockToken token, Duration waitTime) {
 		String key = wanted.key();
 		refuseToBlock(key);
 		long startedAt = this.clock.nanoTime();
 		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
 		LockSpec spec = KeySpellings.add(wanted.withMinHold(null), owner.formerKeys());
 		Duration ttl = QueueKey.of(spec, this.settings).ttl();
-		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", Duration.ZERO);
+		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", waitTime);
 		LeaseRequest request = useKey;
 		try {
 			// Again, as another use may have extended the token since
@@ -243,8 +247,7 @@ final class LockTokens {
 		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
 		// A client that saves while it extends must not conclude that it has lost the
 		// lock
-		LeaseRequest useKey = takeUseKey(key, owner, options.ttl(), EXTENDING,
-				Objects.requireNonNullElse(spec.waitTime(), this.settings.waitTime()));
+		LeaseRequest useKey = takeUseKey(key, owner, options.ttl(), EXTENDING, waitTime(spec));
 		try {
 			extend(key, owner, ttl);
 		}
@@ -265,9 +268,14 @@ final class LockTokens {
 			own.releaseAtEnd();
 			return ReleaseOutcome.STILL_HELD;
 		}
-		LeaseHandle use = begin(spec, token);
+		// A client that goes away while it saves cannot try again
+		LeaseHandle use = begin(spec, token, waitTime(spec));
 		useOf(use).releaseAtEnd();
 		return use.release();
+	}
+
+	private Duration waitTime(LockSpec spec) {
+		return Objects.requireNonNullElse(spec.waitTime(), this.settings.waitTime());
 	}
 
 	private static TokenUse useOf(LeaseHandle entry) {

@@ -248,6 +248,21 @@ class LockTokensTests {
 	}
 
 	@Test
+	void releaseWaitsForAUseButASecondUseDoesNot() {
+		LockToken token = token();
+		LockSpec patient = this.spec.withWaitTime(LONG);
+		willReturn(CompletableFuture.completedStage(new AcquireReply.Busy("a@b/1:c#1", LONG, false)))
+			.willReturn(CompletableFuture.completedStage(new AcquireReply.Busy("a@b/1:c#1", LONG, false)))
+			.willAnswer(AdditionalAnswers.delegatesTo(this.memory))
+			.given(this.store)
+			.acquire(any(), anyBoolean());
+		assertThatExceptionOfType(LockNotAcquiredException.class)
+			.isThrownBy(() -> this.locks.execute(patient, token, LockLease::key));
+		assertThat(this.locks.release(patient, token)).isEqualTo(ReleaseOutcome.RELEASED);
+		assertThat(this.locks.inspect(this.spec).held()).isFalse();
+	}
+
+	@Test
 	void refusalOfASecondUseHasTheLabel() {
 		LockToken token = this.locks.execute(this.spec, (lease) -> lease.toLockToken(LONG, "Ann"));
 		LockSpec patient = this.spec.withWaitTime(Duration.ofMillis(20));
