@@ -111,6 +111,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		report(advisor.overrides());
 		SelfCalls.report(beans.values());
 		UnnamedLocks.report(beans.values());
+		UnfencedWriters.report(beans.values());
 	}
 
 	private LockedBean lockedBean(String name, Class<?> userClass, LockedMethods methods) {

@@ -1,0 +1,79 @@
+package io.distributedlock.interceptor;
+
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+import io.distributedlock.interceptor.call.LockDefinition;
+import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.interceptor.key.LockKeyExpression;
+import io.distributedlock.interceptor.selfcall.LockedBean;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+import org.springframework.core.annotation.MergedAnnotation;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+
+/**
+ * Warns if only some writers of a lock are fenced. The others neither have their commits
+ * checked, nor keep a former holder from committing.
+ */
+final class UnfencedWriters {
+
+	private static final Log logger = LogFactory.getLog(UnfencedWriters.class);
+
+	// Given by name, as it may be missing
+	private static final String TRANSACTIONAL = "org.springframework.transaction.annotation.Transactional";
+
+	private UnfencedWriters() {
+	}
+
+	static void report(Collection<LockedBean> beans) {
+		Map<String, Set<String>> fenced = new TreeMap<>();
+		Map<String, Set<String>> unfenced = new TreeMap<>();
+		for (LockedBean bean : beans) {
+			for (Method invoked : TargetMethod.methodsOf(bean.type())) {
+				for (LockDefinition lock : bean.locks().apply(invoked)) {
+					Method method = TargetMethod.of(invoked, bean.type()).method();
+					if (lock.enabled() && lock.spec().permits() == 1 && !isReadOnly(method)) {
+						Map<String, Set<String>> writers = lock.spec().isFenced() ? fenced : unfenced;
+						names(lock, method).forEach((name) -> writers.computeIfAbsent(name, (key) -> new TreeSet<>())
+							.add(LockedMethod.describe(method)));
+					}
+				}
+			}
+		}
+		unfenced.keySet().retainAll(fenced.keySet());
+		unfenced.forEach((name, methods) -> logger
+			.warn(("Lock %s is fenced on %s, but not on %s. After a lost lock, these methods can still overwrite each "
+					+ "other's changes. Set fenced = true on each method that writes, and give those that only read "
+					+ "@Transactional(readOnly = true).")
+				.formatted(name, fenced.get(name), methods)));
+	}
+
+	/**
+	 * Locks without a name are taken to be the same only if their keys are written alike.
+	 */
+	private static Stream<String> names(LockDefinition lock, Method method) {
+		LockKeyExpression key = lock.key();
+		if (key != null && lock.spec().key().startsWith("::")) {
+			return key.shape().fixedTexts(method).keySet().stream().map("with the key %s"::formatted);
+		}
+		return Stream.of("'" + lock.spec().name() + "'");
+	}
+
+	private static boolean isReadOnly(Method method) {
+		return Stream.of(method, method.getDeclaringClass())
+			.map((element) -> MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY).get(TRANSACTIONAL))
+			.filter(MergedAnnotation::isPresent)
+			.findFirst()
+			.map((transactional) -> transactional.getBoolean("readOnly"))
+			.orElse(false);
+	}
+
+}

@@ -1,0 +1,95 @@
+package io.distributedlock.interceptor;
+
+import io.distributedlock.DistributedLock;
+import io.distributedlock.LockMode;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.transaction.annotation.Transactional;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Tests for {@link UnfencedWriters}.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+class UnfencedWritersTests {
+
+	@Test
+	void warnsOnceOfALockWithBothKindsOfWriters(CapturedOutput output) {
+		assertThat(StartWarnings.of(output, Deposits.class, Fees.class)).containsOnlyOnce("is fenced on")
+			.contains("Lock 'wallet' is fenced on [%s.deposit(long)], but not on [%s.charge(long)]."
+				.formatted(Deposits.class.getName(), Fees.class.getName()));
+	}
+
+	@Test
+	void readersAndOtherLocksCauseNoWarning(CapturedOutput output) {
+		assertThat(StartWarnings.of(output, Deposits.class, Others.class)).isEmpty();
+		assertThat(StartWarnings.of(output, Fees.class, Others.class)).isEmpty();
+	}
+
+	@Test
+	void locksWithoutANameAreComparedByTheirKeys(CapturedOutput output) {
+		assertThat(StartWarnings.of(output, Unnamed.class)).containsOnlyOnce("is fenced on")
+			.contains("Lock with the key #id is fenced on", ".charge(long)]")
+			.doesNotContain("print");
+	}
+
+	static class Deposits {
+
+		@DistributedLock(name = "wallet", key = "#id", fenced = true)
+		void deposit(long id) {
+		}
+
+	}
+
+	@Transactional(readOnly = true)
+	static class Fees {
+
+		@DistributedLock(name = "wallet", key = "#walletId")
+		@Transactional
+		void charge(long walletId) {
+		}
+
+		@DistributedLock(name = "wallet", key = "#walletId")
+		void preview(long walletId) {
+		}
+
+	}
+
+	static class Others {
+
+		@DistributedLock(name = "wallet", key = "#id", mode = LockMode.SHARED)
+		void show(long id) {
+		}
+
+		@DistributedLock(name = "wallet", key = "#id")
+		@Transactional(readOnly = true)
+		void audit(long id) {
+		}
+
+		@DistributedLock(name = "order", key = "#id")
+		void order(long id) {
+		}
+
+	}
+
+	static class Unnamed {
+
+		@DistributedLock(key = "#id", fenced = true)
+		void deposit(long id) {
+		}
+
+		@DistributedLock(key = "#id")
+		void charge(long id) {
+		}
+
+		@DistributedLock(key = "'printer:' + #id")
+		void print(long id) {
+		}
+
+	}
+
+}
