@@ -37,7 +37,7 @@ final class CommitGuard implements TransactionExecutionListener {
 			catch (LockLostException ex) {
 				throw new LockLostException(ex.getKey(),
 						"The transaction%s was rolled back instead of committed. ".formatted(describe(transaction))
-								+ ex.getMessage());
+								+ ex.getMessage() + " A retry must read its data again.");
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package io.distributedlock.transaction;
 import io.distributedlock.transaction.fence.Fences;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.TransactionStatus;
@@ -46,12 +47,28 @@ record TransactionListener(Object manager, ThreadFences fences) implements Trans
 
 	@Override
 	public void afterCommit(TransactionExecution transaction, @Nullable Throwable commitFailure) {
+		takeRefusal(transaction);
 		completed(transaction, commitFailure == null);
 	}
 
 	@Override
 	public void afterRollback(TransactionExecution transaction, @Nullable Throwable rollbackFailure) {
+		RuntimeException refusal = takeRefusal(transaction);
 		completed(transaction, false);
+		if (refusal != null && rollbackFailure == null) {
+			// After the exception, Spring calls no further listener
+			((ConfigurableTransactionManager) this.manager).getTransactionExecutionListeners()
+				.stream()
+				.dropWhile((listener) -> !equals(listener))
+				.skip(1)
+				.forEach((listener) -> listener.afterRollback(transaction, null));
+			throw refusal;
+		}
+	}
+
+	private @Nullable RuntimeException takeRefusal(TransactionExecution transaction) {
+		Fences used = this.fences.ifUsed();
+		return (used != null) ? used.afterCompletion(transaction) : null;
 	}
 
 	private static void completed(TransactionExecution transaction, boolean committed) {

@@ -72,6 +72,36 @@ enum Database {
 		return this.rowLock;
 	}
 
+	/**
+	 * Return the SQL that deletes those rows of a query that nobody has locked. It runs
+	 * under a lock, so it must neither wait nor read the whole table. No variant uses
+	 * {@code in}, with which the query may run again for each row.
+	 * @param query selects a limited number of ids, in the order of an index
+	 */
+	String deleteUnlocked(String table, String query) {
+		return switch (this) {
+			case H2 -> ("merge into %s fence using (%s for update skip locked) unused "
+					+ "on fence.lock_id = unused.lock_id when matched then delete")
+				.formatted(table, query);
+			// The statistics know least about the oldest rows, so the planner gets no
+			// choice. The settings end with the auto-commit.
+			case POSTGRESQL ->
+				("select set_config('enable_seqscan', 'off', true), " + "set_config('enable_sort', 'off', true); "
+						+ "delete from %s where lock_id = any(array(%s for update skip locked))")
+					.formatted(table, query);
+			// The comments hide the clause from versions that do not have it
+			case MYSQL,
+					MARIADB ->
+				("delete fence from (%s for update /*%s skip locked */) unused "
+						+ "straight_join %s fence force index (primary) on fence.lock_id = unused.lock_id")
+					.formatted(query, (this == MYSQL) ? "!80001" : "M!100600", table);
+		};
+	}
+
+	boolean isMySqlFamily() {
+		return this == MYSQL || this == MARIADB;
+	}
+
 	static boolean isMissingTable(SQLException ex) {
 		return hasState(ex, "42P01", "42S02", "42S04");
 	}

@@ -2,7 +2,9 @@ package io.distributedlock.transaction.fence;
 
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
+import java.util.HashSet;
 import java.util.HexFormat;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 import io.distributedlock.Hashes;
@@ -18,14 +20,15 @@ import io.distributedlock.LockLease;
  * they can repeat after the store has lost its data
  * @param token the fencing token
  * @param applies whether the transactions of the thread still run under this lease
+ * @param urls the JDBC URLs of the databases in which the holder has announced itself
  */
-record Fence(String key, String id, long holder, long token, BooleanSupplier applies) {
+record Fence(String key, String id, long holder, long token, BooleanSupplier applies, Set<String> urls) {
 
 	private static final SecureRandom RANDOM = new SecureRandom();
 
 	static Fence of(String keyPrefix, LockLease lease, BooleanSupplier applies) {
 		return new Fence(lease.key(), hash(keyPrefix + "{" + lease.key()), RANDOM.nextLong(), lease.fencingToken(),
-				applies);
+				applies, new HashSet<>());
 	}
 
 	private static String hash(String text) {

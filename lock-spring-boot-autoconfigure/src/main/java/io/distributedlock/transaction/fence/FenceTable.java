@@ -81,7 +81,7 @@ final class FenceTable {
 				}
 				if (Database.isMissingTable(ex)) {
 					if (created || !this.createsTable) {
-						throw missing(ex);
+						throw missing(connection, ex);
 					}
 					created = true;
 					create(connection);
@@ -129,13 +129,11 @@ final class FenceTable {
 	}
 
 	private void cleanUp(Connection connection) throws SQLException {
-		String delete = "delete from " + NAME + " where " + unusedFor(this.retention);
-		String limit = " limit " + ROWS_PER_CLEANUP;
-		try {
-			update(connection,
-					(this.database != Database.POSTGRESQL) ? delete + limit
-							: delete + " and lock_id in (select lock_id from " + NAME + " where "
-									+ unusedFor(this.retention) + limit + " for update skip locked)");
+		String unused = "select lock_id from " + NAME + " where " + unusedFor(this.retention)
+				+ " order by used_at limit " + ROWS_PER_CLEANUP;
+		try (PreparedStatement statement = connection.prepareStatement(this.database.deleteUnlocked(NAME, unused))) {
+			prepare(statement);
+			statement.execute();
 		}
 		catch (SQLException ex) {
 			// Other failures, such as a missing privilege, would let the table grow
@@ -161,30 +159,39 @@ final class FenceTable {
 				query(connection, "select 1 from " + NAME + " where 1 = 0");
 			}
 			catch (SQLException stillMissing) {
-				throw missing(ex);
+				throw missing(connection, ex);
 			}
 		}
 	}
 
-	private SQLException missing(Exception cause) {
-		return new SQLException("The table %s is missing. Create it with the script classpath:%s%s.".formatted(NAME,
-				this.database.schema(), this.createsTable ? ", which the application could not run"
-						: ", or set 'distributed-lock.fence.initialize-schema=always'"),
+	private SQLException missing(Connection connection, Exception cause) throws SQLException {
+		// To MySQL and MariaDB, a schema is a catalog
+		String schema = this.database.isMySqlFamily() ? connection.getCatalog() : connection.getSchema();
+		return new SQLException(("The table %s is not in the connection's default schema '%s'. If it is in another "
+				+ "schema, move it, or make that schema the default of the data source. The fence does not use "
+				+ "'hibernate.default_schema'. If there is no such table, create it with the script classpath:%s%s.")
+			.formatted(NAME, schema, this.database.schema(), this.createsTable ? ", which the application could not run"
+					: ", or set 'distributed-lock.fence.initialize-schema=always'"),
 				cause);
 	}
 
 	/**
-	 * Prepare the checks of a transaction.
-	 * @param readOnly whether it was declared read-only, which not every driver enforces
-	 * @return false if the database refuses both its writes and its row locks
+	 * Return whether the database refuses the writes of a transaction that was declared
+	 * read-only. PostgreSQL then refuses row locks, too. The others are asked only
+	 * whether they are a replica, whose rows may be older than the announcement.
 	 */
-	boolean beginChecks(Connection connection, boolean readOnly) throws SQLException {
-		if (readOnly && this.database == Database.POSTGRESQL
-				&& query(connection, "select 1 where current_setting('transaction_read_only') = 'on'") != null) {
-			return false;
-		}
-		this.stallLimit.begin(connection);
-		return true;
+	boolean refusesWrites(Connection connection) throws SQLException {
+		String condition = switch (this.database) {
+			case H2 -> null;
+			case POSTGRESQL -> "where current_setting('transaction_read_only') = 'on'";
+			case MYSQL, MARIADB -> "from dual where concat(@@read_only) not in ('0', 'OFF') "
+					+ "or concat(@@innodb_read_only) not in ('0', 'OFF')";
+		};
+		return condition != null && query(connection, "select 1 " + condition) != null;
+	}
+
+	StallLimit stallLimit() {
+		return this.stallLimit;
 	}
 
 	/**

@@ -5,6 +5,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.function.Consumer;
 
 import javax.sql.DataSource;
 
@@ -13,16 +14,20 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.Warnings;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.FlushModeType;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.dao.PessimisticLockingFailureException;
 import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.util.ClassUtils;
@@ -32,6 +37,8 @@ import org.springframework.util.ClassUtils;
  * announce themselves and are checked.
  */
 final class FencedSource {
+
+	private static final Log logger = LogFactory.getLog(FencedSource.class);
 
 	private static final boolean HIBERNATE_PRESENT = ThreadResources.JPA_PRESENT
 			&& ClassUtils.isPresent("org.hibernate.Session", FencedSource.class.getClassLoader());
@@ -43,6 +50,8 @@ final class FencedSource {
 	private final DataSource source;
 
 	private final FenceSettings settings;
+
+	private final Warnings warnings = new Warnings();
 
 	private volatile @Nullable FenceTable table;
 
@@ -105,6 +114,7 @@ final class FencedSource {
 						"a former holder that has stalled in its commit blocks its fence in the database", null, null,
 						List.of());
 			}
+			fence.urls().add(connection.getMetaData().getURL());
 		}
 		finally {
 			if (!autoCommit && !connection.isClosed()) {
@@ -126,21 +136,65 @@ final class FencedSource {
 	 * {@code TransactionException}, after which Spring would not roll back.
 	 * @param outermost whether the thread has no suspended transaction, whose snapshot a
 	 * write to the row would outdate
+	 * @param refused gets the exception of a check that runs later, inside the commit of
+	 * Hibernate, which hides it in an exception of its own
 	 */
-	void check(Collection<Fence> fences, TransactionStatus transaction, boolean outermost) {
+	void check(Collection<Fence> fences, TransactionStatus transaction, boolean outermost,
+			Consumer<RuntimeException> refused) {
 		String key = fences.iterator().next().key();
 		if (ThreadResources.get(this.source) == null) {
 			throw failure(key, new SQLException("The transaction has no JDBC connection. Set a JpaDialect."));
 		}
+		// The rows must not be locked during the flush, which runs code of the
+		// application
+		HibernateContext context = HIBERNATE_PRESENT ? Jpa.context(this.manager) : null;
+		if (context != null) {
+			context.afterFlushOfCommit(() -> {
+				if (context.hasReturnedConnectionEarly()) {
+					warnOfEarlyReturn(key);
+					return;
+				}
+				try {
+					checkRows(fences, transaction, outermost, context.keepsConnection());
+				}
+				catch (RuntimeException ex) {
+					refused.accept(ex);
+					throw ex;
+				}
+			});
+			return;
+		}
 		if (ThreadResources.JPA_PRESENT && !transaction.isReadOnly() && Jpa.flushesAtCommit(this.manager)) {
-			// Otherwise the rows would be locked during the flush
 			transaction.flush();
 		}
+		checkRows(fences, transaction, outermost, this.manager instanceof DataSourceTransactionManager);
+	}
+
+	/**
+	 * Only warns. After an exception, the caller would repeat writes that are committed.
+	 */
+	private void warnOfEarlyReturn(String key) {
+		if (this.warnings.isFirst("early return")) {
+			logger.warn(("Lock '%s' is fenced, but Hibernate returns the connection of '%s' before the commit, so "
+					+ "nothing is checked or rolled back. Remove 'hibernate.connection.handling_mode', whose value is "
+					+ "meant for JTA. This is reported once.")
+				.formatted(LockException.printable(key), this.name));
+		}
+	}
+
+	private void checkRows(Collection<Fence> fences, TransactionStatus transaction, boolean outermost,
+			boolean keepsConnection) {
+		String key = fences.iterator().next().key();
 		Connection connection = DataSourceUtils.getConnection(this.source);
 		try {
 			FenceTable table = table(connection);
-			if (!table.beginChecks(connection, transaction.isReadOnly())) {
+			// Not every driver enforces read-only, so the declaration alone is not enough
+			if (transaction.isReadOnly()
+					&& (isRoutedElsewhere(connection, fences) || table.refusesWrites(connection))) {
 				return;
+			}
+			if (keepsConnection) {
+				table.stallLimit().begin(connection);
 			}
 			for (Fence fence : fences) {
 				key = fence.key();
@@ -157,12 +211,22 @@ final class FencedSource {
 		}
 	}
 
+	/**
+	 * Return whether a transaction runs on another database than the announcements, such
+	 * as a replica that may not have them yet.
+	 */
+	private static boolean isRoutedElsewhere(Connection connection, Collection<Fence> fences) throws SQLException {
+		String url = connection.getMetaData().getURL();
+		return fences.stream().noneMatch((fence) -> fence.urls().contains(url));
+	}
+
 	private static LockLostException lost(String key, String transaction) {
-		return new LockLostException(key,
-				("The transaction%s was rolled back instead of committed. The fence of lock "
-						+ "'%s' no longer names this holder: a later holder has passed it, or its row was removed. "
-						+ "Acquire the lock again, and repeat the work.")
-					.formatted(transaction.isEmpty() ? "" : " '" + transaction + "'", LockException.printable(key)));
+		return new LockLostException(key, ("The transaction%s was rolled back instead of committed. The fence of lock "
+				+ "'%s' no longer names this holder: a later holder has passed it, or its row was removed. "
+				+ "Acquire the lock again, read the data again, and repeat the work. An entity from before the rollback "
+				+ "is out of date, and saving it would undo the other holder's change, so pass its id to a "
+				+ "method that is retried.")
+			.formatted(transaction.isEmpty() ? "" : " '" + transaction + "'", LockException.printable(key)));
 	}
 
 	private FenceTable table(Connection connection) throws SQLException {
@@ -191,9 +255,13 @@ final class FencedSource {
 			return entityManager != null && entityManager.getFlushMode() == FlushModeType.AUTO;
 		}
 
-		static @Nullable Connection idleConnection(Object manager) {
+		static @Nullable HibernateContext context(Object manager) {
 			EntityManager entityManager = ThreadResources.Jpa.entityManagerOf(manager);
-			HibernateContext context = (entityManager != null) ? HibernateContext.of(entityManager) : null;
+			return (entityManager != null) ? HibernateContext.of(entityManager) : null;
+		}
+
+		static @Nullable Connection idleConnection(Object manager) {
+			HibernateContext context = context(manager);
 			return (context != null && context.isIdle()) ? context.connection() : null;
 		}
 

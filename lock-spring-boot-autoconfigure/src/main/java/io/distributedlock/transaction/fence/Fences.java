@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionStatus;
 
 /**
@@ -42,6 +44,8 @@ public final class Fences {
 	private final String keyPrefix;
 
 	private final ThreadLocal<@Nullable OfThread> threads = new ThreadLocal<>();
+
+	private final Map<TransactionExecution, RuntimeException> refusals = new ConcurrentHashMap<>();
 
 	private final Warnings warnings = new Warnings();
 
@@ -89,8 +93,9 @@ public final class Fences {
 		if (this.sources.values().stream().anyMatch((source) -> source.hasTransaction(key, transactional))
 				&& find(key) == null) {
 			throw refusal(key, "its caller is in a transaction, which may have read before the fence was in place. "
-					+ "Take the lock before the transaction begins: put @Transactional on the locked method and not "
-					+ "on its callers, and take several fenced locks together.");
+					+ "Take the lock before the transaction begins: put the fenced lock on the outermost method that "
+					+ "has @Transactional, and take several fenced locks together. Make a listener @Async. Avoid "
+					+ "REQUIRES_NEW, as callers that each need a second connection can use up the pool.");
 		}
 	}
 
@@ -207,8 +212,19 @@ public final class Fences {
 			this.threads.remove();
 		}
 		else {
-			source.check(new ArrayList<>(thread.fences.values()), transaction, outermost);
+			source.check(new ArrayList<>(thread.fences.values()), transaction, outermost,
+					(refusal) -> this.refusals.put(transaction, refusal));
 		}
+	}
+
+	/**
+	 * Forget a transaction that has ended.
+	 * @param transaction the transaction
+	 * @return why a check inside Hibernate has refused its commit, or null. The caller of
+	 * the commit must get this exception instead of Hibernate's
+	 */
+	public @Nullable RuntimeException afterCompletion(TransactionExecution transaction) {
+		return this.refusals.remove(transaction);
 	}
 
 	private static IllegalStateException refusal(String key, String problem) {

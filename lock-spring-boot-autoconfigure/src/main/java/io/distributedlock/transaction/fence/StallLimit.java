@@ -7,7 +7,7 @@ import java.sql.Statement;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
-import org.springframework.core.Ordered;
+import org.springframework.core.PriorityOrdered;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -20,11 +20,13 @@ final class StallLimit {
 
 	private static final Log logger = LogFactory.getLog(StallLimit.class);
 
+	private static final String SETTING = "@@session.idle_transaction_timeout";
+
+	private static final String SAVED = "@distributed_lock_idle";
+
 	private final Database database;
 
 	private final long seconds;
-
-	private volatile boolean resettable = true;
 
 	StallLimit(Database database, long seconds) {
 		this.database = database;
@@ -45,42 +47,15 @@ final class StallLimit {
 
 	/**
 	 * Set the limit of MariaDB, which belongs to the session, until the current
-	 * transaction has completed.
+	 * transaction has ended.
+	 * @param connection a connection that stays with the thread after the commit.
+	 * Otherwise it would return to its pool with the limit
 	 */
 	void begin(Connection connection) throws SQLException {
-		if (this.database != Database.MARIADB || !this.resettable) {
-			return;
-		}
-		String setting = "@@session.idle_transaction_timeout";
-		execute(connection, "set @distributed_lock_idle = " + setting + ", " + setting + " = if(" + setting
-				+ " between 1 and " + this.seconds + ", " + setting + ", " + this.seconds + ")");
-		TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-
-			@Override
-			public void afterCompletion(int status) {
-				reset(connection, "set " + setting + " = @distributed_lock_idle", status == STATUS_COMMITTED);
-			}
-
-			@Override
-			public int getOrder() {
-				return Ordered.HIGHEST_PRECEDENCE;
-			}
-
-		});
-	}
-
-	private void reset(Connection connection, String sql, boolean committed) {
-		try {
-			execute(connection, sql);
-		}
-		catch (SQLException ex) {
-			if (committed && this.resettable) {
-				// The JPA provider returns connections to the pool with the commit
-				this.resettable = false;
-				logger.warn(("The idle_transaction_timeout of a connection stays at %d s, as it could not be reset "
-						+ "after a commit. Fences no longer set it, so set it in MariaDB.")
-					.formatted(this.seconds), ex);
-			}
+		if (this.database == Database.MARIADB) {
+			execute(connection, "set %1$s = %2$s, %2$s = if(%2$s between 1 and %3$d, %2$s, %3$d)".formatted(SAVED,
+					SETTING, this.seconds));
+			TransactionSynchronizationManager.registerSynchronization(new Reset(connection));
 		}
 	}
 
@@ -88,6 +63,39 @@ final class StallLimit {
 		try (Statement statement = connection.createStatement()) {
 			statement.execute(sql);
 		}
+	}
+
+	/**
+	 * Runs before the callbacks of the application, which may use the connection again.
+	 */
+	private record Reset(Connection connection) implements TransactionSynchronization, PriorityOrdered {
+
+		@Override
+		public void afterCommit() {
+			run();
+		}
+
+		@Override
+		public void afterCompletion(int status) {
+			if (status != STATUS_COMMITTED) {
+				run();
+			}
+		}
+
+		private void run() {
+			try {
+				execute(this.connection, "set %2$s = %1$s, %1$s = null".formatted(SAVED, SETTING));
+			}
+			catch (SQLException ex) {
+				logger.debug("The limit for stalls was not reset, as the session has ended", ex);
+			}
+		}
+
+		@Override
+		public int getOrder() {
+			return HIGHEST_PRECEDENCE;
+		}
+
 	}
 
 }

@@ -9,8 +9,13 @@
  * </ol>
  * So no other holder announces itself between the announcement and the commit of a
  * transaction that succeeds. This depends on no clock, no fencing token and no store.
- * Tokens only keep a former holder that announces itself late from displacing its
- * successor. Begin with {@code Fences}.
+ * <p>
+ * The row also has the fencing token, because a holder might pause before it announces
+ * itself, lose its lock, and then displace its successor. So a holder that finds a higher
+ * fencing token asks the store whether it still has the lock. The higher number alone
+ * proves nothing, as fencing tokens can restart lower after the store has lost its data.
+ * <p>
+ * Begin with {@code Fences}.
  */
 @NullMarked
 package io.distributedlock.transaction.fence;

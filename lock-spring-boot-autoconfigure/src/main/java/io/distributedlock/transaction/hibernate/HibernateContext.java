@@ -6,8 +6,10 @@ import java.util.List;
 
 import io.distributedlock.InternalApi;
 import jakarta.persistence.EntityManager;
+import org.hibernate.ConnectionReleaseMode;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.resource.jdbc.spi.LogicalConnectionImplementor;
+import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,6 +85,37 @@ public final class HibernateContext {
 	 */
 	public boolean isInTransaction() {
 		return this.session.isTransactionInProgress();
+	}
+
+	/**
+	 * Run an action after the flush of the coming commit, and before the commit itself.
+	 * @param action the action. If it throws an exception, the transaction is rolled
+	 * back, and the commit fails with an exception of Hibernate
+	 */
+	public void afterFlushOfCommit(Runnable action) {
+		TransactionCoordinator coordinator = this.session.getTransactionCoordinator();
+		coordinator.addObserver(new LastStepOfCommit(coordinator, action));
+	}
+
+	/**
+	 * Return whether the context still has its connection after a transaction.
+	 * @return false if the commit returns it to its pool
+	 */
+	public boolean keepsConnection() {
+		return releaseMode() == ConnectionReleaseMode.ON_CLOSE;
+	}
+
+	/**
+	 * Return whether the context has given up the connection of its transaction before
+	 * the commit, as it does in the modes that are meant for JTA.
+	 * @return whether nothing is left to commit or to roll back
+	 */
+	public boolean hasReturnedConnectionEarly() {
+		return !keepsConnection() && releaseMode() != ConnectionReleaseMode.AFTER_TRANSACTION && connection() == null;
+	}
+
+	private ConnectionReleaseMode releaseMode() {
+		return this.session.getJdbcCoordinator().getLogicalConnection().getConnectionHandlingMode().getReleaseMode();
 	}
 
 	/**

@@ -52,9 +52,13 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.io.ClassPathResource;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
+import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
+import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
@@ -73,6 +77,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.mockito.ArgumentMatchers.contains;
 import static org.mockito.BDDMockito.given;
@@ -132,7 +137,9 @@ class FenceTests {
 		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.counter.run(() -> {
 			increment();
 			pass(SOURCE);
-		})).withMessageContainingAll("Counter.run' was rolled back", "fence of lock 'counter::1'");
+		}))
+			.withMessageContainingAll("Counter.run' was rolled back", "fence of lock 'counter::1'",
+					"read the data again");
 		assertThat(amount()).isOne();
 	}
 
@@ -211,7 +218,7 @@ class FenceTests {
 	void lockInsideATransactionIsRefusedBeforeItWaits() {
 		try (Simulation held = shared.getBean(TestLocks.class).holdElsewhere(LOCK)) {
 			assertThatIllegalStateException().isThrownBy(() -> commit(() -> this.counter.run(FenceTests::increment)))
-				.withMessageContainingAll("'counter::1'", "before the transaction begins");
+				.withMessageContainingAll("'counter::1'", "before the transaction begins", "outermost method");
 		}
 		try (LockLease plain = this.locks.acquire(LOCK.withFenced(false))) {
 			assertThatIllegalStateException().isThrownBy(() -> commit(() -> this.counter.run(FenceTests::increment)))
@@ -418,8 +425,8 @@ class FenceTests {
 		runner(database()).withPropertyValues("distributed-lock.fence.initialize-schema=never")
 			.run((context) -> assertThatExceptionOfType(DataAccessException.class)
 				.isThrownBy(() -> context.getBean(LockOperations.class).acquire(LOCK))
-				.withMessageContainingAll("'counter::1'", "transaction/fence/schema-h2.sql",
-						"initialize-schema=always"));
+				.withMessageContainingAll("'counter::1'", "transaction/fence/schema-h2.sql", "default schema 'PUBLIC'",
+						"another schema", "initialize-schema=always"));
 	}
 
 	@Test
@@ -434,6 +441,30 @@ class FenceTests {
 						.isThrownBy(() -> commit(context.getBean("second"), FenceTests::amount));
 				}
 			});
+	}
+
+	@Test
+	void onlyAReadOnlyTransactionMayRunOnAReplicaThatLags() {
+		DataSource replica = database();
+		new ResourceDatabasePopulator(new ClassPathResource(Database.H2.schema())).execute(replica);
+		AbstractRoutingDataSource routing = new AbstractRoutingDataSource() {
+
+			@Override
+			protected Object determineCurrentLookupKey() {
+				return TransactionSynchronizationManager.isActualTransactionActive();
+			}
+
+		};
+		routing.setTargetDataSources(Map.of(false, SOURCE, true, replica));
+		routing.afterPropertiesSet();
+		runner(new LazyConnectionDataSourceProxy(routing)).run((context) -> {
+			TransactionTemplate routed = new TransactionTemplate(context.getBean(JdbcTransactionManager.class));
+			try (LockLease lease = context.getBean(LockOperations.class).acquire(LOCK)) {
+				assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> routed.execute((status) -> 1));
+				routed.setReadOnly(true);
+				assertThatNoException().isThrownBy(() -> routed.execute((status) -> 1));
+			}
+		});
 	}
 
 	@Test
@@ -517,22 +548,18 @@ class FenceTests {
 	}
 
 	@Test
-	void limitOfMariaDbIsGivenUpIfItCannotBeReset(CapturedOutput output) throws SQLException {
+	void limitOfMariaDbIsResetOnceAndItsFailureFailsNoCommit() throws SQLException {
 		Connection connection = mock();
 		Statement statement = mock();
 		given(connection.createStatement()).willReturn(statement).willThrow(new SQLException("closed"));
 		StallLimit limit = new StallLimit(Database.of("MySQL", "5.5.5-10.11.6-MariaDB"), 5);
-		Consumer<StallLimit> begin = (each) -> commit(() -> {
-			try {
-				each.begin(connection);
-			}
-			catch (SQLException ex) {
-				throw new IllegalStateException(ex);
-			}
+		commit(() -> {
+			increment();
+			assertThatNoException().isThrownBy(() -> limit.begin(connection));
 		});
-		begin.andThen(begin).accept(limit);
 		then(statement).should().execute(contains("idle_transaction_timeout"));
-		assertThat(output).contains("could not be reset");
+		then(connection).should(times(2)).createStatement();
+		assertThat(amount()).isOne();
 	}
 
 	@Test

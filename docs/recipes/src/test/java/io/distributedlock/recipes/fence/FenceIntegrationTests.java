@@ -3,7 +3,9 @@ package io.distributedlock.recipes.fence;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -16,24 +18,32 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.recipes.database.DatabaseServer;
+import org.hibernate.resource.jdbc.spi.PhysicalConnectionHandlingMode;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.Isolation;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -53,14 +63,16 @@ class FenceIntegrationTests {
 
 	private @Nullable DatabaseServer server;
 
-	private JdbcTemplate sql;
+	String url;
+
+	JdbcTemplate sql;
 
 	/**
 	 * Has one connection, so a fence that needed two would stall.
 	 */
 	Instance jdbc;
 
-	private Instance jpa;
+	Instance jpa;
 
 	@Nullable DatabaseServer startDatabase(Path directory) throws Exception {
 		return null;
@@ -70,15 +82,22 @@ class FenceIntegrationTests {
 		return this.server != null;
 	}
 
+	/**
+	 * Return a query for those settings of a session that the fence might change.
+	 */
+	String settings() {
+		return "select * from information_schema.settings where setting_name = 'QUERY_TIMEOUT'";
+	}
+
 	@BeforeAll
 	void start(@TempDir Path directory) throws Exception {
 		this.server = startDatabase(directory);
-		String url = (this.server != null) ? this.server.url() : "jdbc:h2:mem:fence;DB_CLOSE_DELAY=-1;LOCK_TIMEOUT=500";
-		this.sql = new JdbcTemplate(new DriverManagerDataSource(url));
+		this.url = (this.server != null) ? this.server.url() : "jdbc:h2:mem:fence;DB_CLOSE_DELAY=-1;LOCK_TIMEOUT=500";
+		this.sql = new JdbcTemplate(new DriverManagerDataSource(this.url));
 		this.sql.execute("create table Wallet (id bigint primary key, cents bigint not null)");
 		this.sql.execute("insert into Wallet values (1, 0)");
-		this.jdbc = new Instance(url, false, 1);
-		this.jpa = new Instance(url, true, 2);
+		this.jdbc = new Instance(this.url, false, 1);
+		this.jpa = new Instance(this.url, true, 2);
 		this.jdbc.wallets().deposit(1, 0);
 	}
 
@@ -195,6 +214,99 @@ class FenceIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
+	void cleanupSkipsALockedRow() throws Exception {
+		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
+				IntStream.range(0, 300).mapToObj((i) -> new Object[] { "old" + i }).toList());
+		try (Connection stalled = this.sql.getDataSource().getConnection()) {
+			stalled.setAutoCommit(false);
+			stalled.createStatement().execute("select * from distributed_lock_fence where lock_id = 'old0' for update");
+			// A cleanup that waited would end in a timeout, and remove nothing
+			IntStream.range(0, 32).forEach((i) -> pass(this.jdbc, WALLET.withKey(i)));
+			assertThat(unusedRows()).hasSize(300 - 256);
+			IntStream.range(32, 64).forEach((i) -> pass(this.jdbc, WALLET.withKey(i)));
+			assertThat(unusedRows()).containsExactly("old0");
+			stalled.rollback();
+		}
+	}
+
+	private List<String> unusedRows() {
+		return this.sql.queryForList("select lock_id from distributed_lock_fence where used_at = 1", String.class);
+	}
+
+	@ParameterizedTest
+	@EnumSource
+	@ExtendWith(OutputCaptureExtension.class)
+	@Tag("full")
+	void programThatKeepsItsLockNoticesNothingOfTheFence(PhysicalConnectionHandlingMode mode, CapturedOutput output)
+			throws Exception {
+		int logged = output.getOut().length();
+		try (Comparison comparison = new Comparison(this.url, mode, settings())) {
+			List<String> all = new ArrayList<>();
+			for (Map.Entry<String, Runnable> program : comparison.programs().entrySet()) {
+				for (boolean openInView : List.of(false, true)) {
+					List<String> without = comparison.run(program.getValue(), false, openInView);
+					assertThat(comparison.run(program.getValue(), true, openInView))
+						.as("%s, open in view: %s", program.getKey(), openInView)
+						.isEqualTo(without);
+					all.addAll(without);
+				}
+			}
+			assertThat(comparison.fenceStatements()).isPositive();
+			assertThat(all).contains("@PostUpdate");
+			if (mode.name().matches(".*_(HOLD|AFTER_TRANSACTION)")) {
+				assertThat(all).contains("commit", "rollback", "[new in version 1, audit in version 0]");
+				assertThat(output.getOut().substring(logged)).doesNotContain("returns the connection");
+			}
+			else {
+				// These modes are meant for JTA, and break up a local transaction
+				assertThat(output.getOut().substring(logged)).containsOnlyOnce("returns the connection");
+			}
+		}
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	@Tag("full")
+	void refusalIsARollbackToEachListener(boolean withJpa) {
+		Instance former = withJpa ? this.jpa : this.jdbc;
+		List<Object> ends = new ArrayList<>();
+		former.afterRollback = () -> ends.add("listener");
+		former.afterRead = (balance) -> {
+			TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+				@Override
+				public void afterCompletion(int status) {
+					ends.add(status);
+				}
+
+			});
+			pass(withJpa ? this.jdbc : this.jpa, WALLET);
+		};
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> former.wallets().deposit(1, 100));
+		assertThat(ends).containsExactly(TransactionSynchronization.STATUS_ROLLED_BACK, "listener");
+		assertThat(former.locks().inspect(WALLET).held()).isFalse();
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	@Tag("full")
+	void callersThatOutnumberTheConnectionsSucceedWithTheLockOnTheOutermostMethod() {
+		// Each caller has a key of its own, so only the pool makes them wait
+		List<CompletableFuture<Void>> calls = IntStream.range(0, 30)
+			.mapToObj((i) -> run(() -> this.jpa.locks()
+				.execute(WALLET.withKey(i), (outermost) -> this.jpa.transaction().execute((status) -> {
+					this.jpa.balances.read(1);
+					return this.jpa.locks()
+						.execute(WALLET.withKey(i),
+								(inner) -> this.jpa.sql.update("update Wallet set cents = cents + 1"));
+				}))))
+			.toList();
+		calls.forEach(CompletableFuture::join);
+		assertThat(balance()).isEqualTo(30);
+	}
+
+	@Test
 	void commitKeepsTheRowOfALongHolder() {
 		this.jdbc.afterRead = (balance) -> this.sql.update("update distributed_lock_fence set used_at = 1");
 		this.jdbc.wallets().deposit(1, 1);
@@ -257,7 +369,7 @@ class FenceIntegrationTests {
 	/**
 	 * Let an instance pass the fence of a lock, and do nothing else.
 	 */
-	private void pass(Instance instance, LockSpec lock) {
+	void pass(Instance instance, LockSpec lock) {
 		run(() -> instance.locks().acquire(lock).release()).join();
 	}
 

@@ -18,6 +18,11 @@ class FenceOnMySqlIntegrationTests extends FenceIntegrationTests {
 	}
 
 	@Override
+	String settings() {
+		return "show session variables like '%timeout'";
+	}
+
+	@Override
 	boolean endsStalledSessions() {
 		return false;
 	}

@@ -9,6 +9,7 @@ import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.recipes.fence.Wallets.Balances;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -44,7 +45,12 @@ final class Instance implements AutoCloseable {
 
 	volatile LongConsumer afterRead = (balance) -> Thread.yield();
 
+	/**
+	 * With JPA, this runs before the check, which is part of Hibernate's commit.
+	 */
 	volatile Runnable afterCheck = Thread::yield;
+
+	volatile Runnable afterRollback = Thread::yield;
 
 	/**
 	 * Start an instance. That with JPA has no auto-commit.
@@ -73,6 +79,11 @@ final class Instance implements AutoCloseable {
 				Instance.this.afterCheck.run();
 			}
 
+			@Override
+			public void afterRollback(TransactionExecution transaction, @Nullable Throwable failure) {
+				Instance.this.afterRollback.run();
+			}
+
 		});
 	}
 
@@ -88,6 +99,7 @@ final class Instance implements AutoCloseable {
 	void reset() {
 		this.afterRead = (balance) -> Thread.yield();
 		this.afterCheck = Thread::yield;
+		this.afterRollback = Thread::yield;
 	}
 
 	Wallets wallets() {

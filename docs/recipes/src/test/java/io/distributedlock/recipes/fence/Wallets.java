@@ -7,7 +7,7 @@ import io.distributedlock.DistributedLock;
 import org.springframework.transaction.annotation.Transactional;
 
 /**
- * The recipe for a balance that survives a lost lock.
+ * A balance that survives a lost lock.
  */
 class Wallets {
 

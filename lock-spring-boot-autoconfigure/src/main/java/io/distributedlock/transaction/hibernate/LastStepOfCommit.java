@@ -1,0 +1,39 @@
+package io.distributedlock.transaction.hibernate;
+
+import org.hibernate.HibernateException;
+import org.hibernate.resource.transaction.spi.TransactionCoordinator;
+import org.hibernate.resource.transaction.spi.TransactionObserver;
+
+/**
+ * Runs an action once, between the flush of Hibernate's commit and the commit of the
+ * connection. Spring has no such callback, and an extra flush would write some entities
+ * twice.
+ *
+ * @param coordinator the coordinator that has this observer
+ * @param action the action, which prevents the commit by throwing an exception
+ */
+record LastStepOfCommit(TransactionCoordinator coordinator, Runnable action) implements TransactionObserver {
+
+	@Override
+	public void afterBegin() {
+		// A rollback has failed without reporting its end
+		this.coordinator.removeObserver(this);
+	}
+
+	@Override
+	public void beforeCompletion() {
+		try {
+			this.action.run();
+		}
+		catch (RuntimeException ex) {
+			// With any other type, Spring would take the outcome to be unknown
+			throw new HibernateException(ex.getMessage(), ex);
+		}
+	}
+
+	@Override
+	public void afterCompletion(boolean successful, boolean delayed) {
+		this.coordinator.removeObserver(this);
+	}
+
+}
