@@ -276,12 +276,32 @@ public @interface DistributedLock {
 	 * holder has begun, such a transaction is rolled back with a
 	 * {@link LockLostException}, even after a pause or a failover that its holder has not
 	 * noticed. This needs JDBC or JPA on PostgreSQL, MySQL, MariaDB or H2, and the table
-	 * {@code distributed_lock_fence}.
+	 * {@code distributed_lock_fence}. No update is lost if each writer is fenced and
+	 * reads its data under the lock, also when it is retried.
 	 * <p>
 	 * The method must be {@code @Transactional}, or run at least one transaction, and its
 	 * caller must not be in one. Otherwise the call fails with an
-	 * {@link IllegalStateException}. The lock must be exclusive, and the method must
-	 * return neither a future nor a publisher.
+	 * {@link IllegalStateException}. The lock must be exclusive, must not
+	 * {@link OnStoreFailure#PROCEED_UNLOCKED proceed unlocked}, and must stay with its
+	 * thread, so the method must return neither a future nor a publisher. The writers of
+	 * a lock that also has readers can be fenced. These cases are rare:
+	 * <ul>
+	 * <li>If the code runs several transactions, each commit is checked. A refusal does
+	 * not undo the earlier ones.
+	 * <li>If it returns without a transaction, the call fails even if it had nothing to
+	 * write, and its writes with auto-commit stay. A lease from
+	 * {@link LockOperations#acquire} logs a warning instead. So does code that runs only
+	 * read-only transactions, unless its method is declared read-only.
+	 * <li>If the database fails, the call gets a {@code DataAccessException}, and nothing
+	 * is committed.
+	 * <li>A holder that commits nothing for half of
+	 * {@code distributed-lock.fence.retention} can lose its row, and must then acquire
+	 * the lock again.
+	 * <li>If Redis confirms two holders at once, or has lost its fencing tokens, the one
+	 * that reaches the database last may commit, even if it had the lock first.
+	 * <li>With {@code SERIALIZABLE} on MariaDB and MySQL, a stalled holder also blocks
+	 * its successor with the rows that it has read.
+	 * </ul>
 	 * @return whether to use the fence
 	 * @since 0.1.0
 	 */

@@ -132,11 +132,12 @@ public interface LockLease extends AutoCloseable {
 	 * {@link LockOperations#extend extended}, from 100 ms to
 	 * {@link LockSpec#MAX_DURATION}
 	 * @param label what refused callers get as {@link LockHolder#label()}, or null. It
-	 * has up to {@link LockToken#MAX_LABEL_LENGTH} characters
+	 * has up to {@link LockToken#MAX_LABEL_LENGTH} characters, and must not be blank
 	 * @return the token
-	 * @throws IllegalStateException if the lock is shared, has permits, was entered
-	 * again, has a shortest hold that is not over or a longest hold that ends earlier, or
-	 * is held by a token. The lease is unchanged
+	 * @throws IllegalStateException if the lock is shared, has permits, is fenced, was
+	 * entered again, is kept by the transaction from an earlier call, has a shortest hold
+	 * that is not over or a longest hold that ends earlier, or is held by a token. The
+	 * lease is unchanged
 	 * @throws LockLostException if the lease is lost or released
 	 * @throws LockStoreException if the store has refused or failed. The lease is lost,
 	 * unless nothing was sent

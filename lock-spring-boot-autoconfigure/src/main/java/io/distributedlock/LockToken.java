@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  * lock}, {@link LockOperations#extend extend} it or {@link LockOperations#release
  * release} it, on any instance.
  * <p>
- * It is random, and unrelated to the {@link LockLease#fencingToken() fencing token}. Only
- * {@link #text()} and the serialized form reveal it: the store has a hash.
+ * It is random. Only {@link #text()} and the serialized form reveal it: the store has a
+ * hash.
  *
  * @since 0.1.0
  */

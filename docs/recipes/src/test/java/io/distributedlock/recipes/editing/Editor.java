@@ -9,8 +9,13 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockToken;
 
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.HttpStatus;
 import org.springframework.http.ProblemDetail;
+import org.springframework.http.ResponseCookie;
+import org.springframework.http.ResponseEntity;
+import org.springframework.web.bind.annotation.CookieValue;
+import org.springframework.web.bind.annotation.DeleteMapping;
 import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
@@ -33,8 +38,18 @@ class Editor {
 	}
 
 	@PostMapping("/documents/{id}/lock")
-	String edit(@PathVariable long id, @RequestParam String user) {
-		return this.locks.execute(lock(id), (lease) -> lease.toLockToken(Duration.ofMinutes(5), user)).text();
+	ResponseEntity<String> edit(@PathVariable long id, @RequestParam String user,
+			@CookieValue(name = "editing", required = false) String ofOtherTab) {
+		if (ofOtherTab != null) {
+			close(id, ofOtherTab);
+		}
+		String token = this.locks.execute(lock(id), (lease) -> lease.toLockToken(Duration.ofMinutes(5), user)).text();
+		ResponseCookie cookie = ResponseCookie.from("editing", token)
+			.path("/documents/" + id + "/lock")
+			.httpOnly(true)
+			.sameSite("Strict")
+			.build();
+		return ResponseEntity.ok().header(HttpHeaders.SET_COOKIE, cookie.toString()).body(token);
 	}
 
 	@PutMapping("/documents/{id}/lock")
@@ -44,15 +59,22 @@ class Editor {
 
 	@PutMapping("/documents/{id}")
 	void save(@PathVariable long id, @RequestHeader("Lock-Token") String token, @RequestBody String text) {
-		LockToken parsed = LockToken.parse(token);
-		this.locks.execute(lock(id), parsed, (lease) -> {
-			this.documents.save(id, text);
-			return this.locks.release(lock(id), parsed);
-		});
+		keepEditing(id, token); // waits for a running autosave, which execute does not
+		this.locks.execute(lock(id), LockToken.parse(token), (lease) -> this.documents.save(id, text));
+	}
+
+	@DeleteMapping("/documents/{id}/lock")
+	void close(@PathVariable long id, @RequestHeader("Lock-Token") String token) {
+		try {
+			this.locks.release(lock(id), LockToken.parse(token)); // waits, too
+		}
+		catch (InvalidLockTokenException ex) {
+			// The lock has ended already
+		}
 	}
 
 	private static LockSpec lock(long id) {
-		return LockSpec.of("document", id).withWaitTime(Duration.ofMillis(500));
+		return LockSpec.of("document", id).withWaitTime(Duration.ofSeconds(2));
 	}
 
 	@ExceptionHandler

@@ -65,6 +65,7 @@ class EditorIntegrationTests {
 			assertThat(status(other, "PUT", "/documents/7/lock", token)).isEqualTo(200);
 			assertThat(status(other, "PUT", "/documents/7", token)).isEqualTo(200);
 			assertThat(database.sql("select text from document").query(String.class).single()).isEqualTo("new");
+			assertThat(status(other, "DELETE", "/documents/7/lock", token)).isEqualTo(200);
 			assertThat(status(other, "POST", "/documents/7/lock?user=next", "none")).isEqualTo(200);
 			assertThat(status(other, "PUT", "/documents/7", token)).isEqualTo(409);
 			assertThat(output).doesNotContain(token, "Lost lock");
