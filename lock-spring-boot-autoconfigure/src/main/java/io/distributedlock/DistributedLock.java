@@ -221,8 +221,9 @@ public @interface DistributedLock {
 	/**
 	 * For how long a success of this method refuses further calls of it with the same
 	 * key, in the same formats as {@link #ttl()}. A call has succeeded when it has ended
-	 * without an exception and its transaction, if any, has committed. After a failure,
-	 * the next call runs. Concurrent calls wait for the outcome of the first.
+	 * without an exception, unless the transaction that the method declares or that of
+	 * its caller is rolled back. After a failure, the next call runs. Concurrent calls
+	 * wait for the outcome of the first.
 	 * <p>
 	 * {@link #onContention()} applies to a refused call, with a
 	 * {@link DuplicateCallException}. The lock itself is free, so other methods can take

@@ -17,7 +17,8 @@ public enum OnContention {
 	/**
 	 * Do not run the method: return null, or an empty {@code Optional} or publisher, or a
 	 * completed future of such a value. Not allowed on a method whose result cannot be
-	 * empty, such as a primitive.
+	 * empty, such as a primitive. Do not use it on a message listener, whose container
+	 * would acknowledge the skipped message.
 	 */
 	SKIP,
 

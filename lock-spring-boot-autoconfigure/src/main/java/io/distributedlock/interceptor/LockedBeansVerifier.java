@@ -105,11 +105,14 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 			}
 		}
 		QuartzJobs.classes(this.beanFactory).forEach((type) -> hasLocks(type, advisor.methods()));
+		problems.addAll(LockedListeners.checkFences(beans.values(),
+				this.beanFactory.getBeanProvider(IndependentMethods.class)::getIfUnique));
 		if (!problems.isEmpty()) {
 			advisor.methods().refuse(problems);
 		}
 		report(advisor.overrides());
 		SelfCalls.report(beans.values());
+		LockedListeners.reportSkips(beans.values());
 		UnnamedLocks.report(beans.values());
 		UnfencedWriters.report(beans.values());
 	}

@@ -1,9 +1,11 @@
 package io.distributedlock.transaction;
 
+import java.lang.reflect.Method;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.interceptor.IndependentMethods;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +24,7 @@ import org.springframework.util.function.SingletonSupplier;
  * @hidden
  */
 @InternalApi
-public final class OwnTransactions {
+public final class OwnTransactions implements IndependentMethods {
 
 	private final SingletonSupplier<Boolean> beginInside;
 
@@ -40,10 +42,11 @@ public final class OwnTransactions {
 		this.attributes = SingletonSupplier.ofNullable(attributes::get);
 	}
 
-	/**
-	 * Return whether the whole body of a method runs in a transaction of its own, or in
-	 * none.
-	 */
+	@Override
+	public boolean isIndependent(Method method, @Nullable Class<?> targetClass) {
+		return suspends(definition(method, targetClass)) && this.beginInside.obtain();
+	}
+
 	boolean isIndependent(MethodInvocation invocation) {
 		return isDeclaredIndependent(invocation) && this.beginInside.obtain();
 	}
@@ -52,7 +55,10 @@ public final class OwnTransactions {
 	 * Return whether a method suspends the transaction of its own transaction manager.
 	 */
 	boolean isDeclaredIndependent(MethodInvocation invocation) {
-		TransactionDefinition own = definition(invocation);
+		return suspends(definition(invocation));
+	}
+
+	private static boolean suspends(@Nullable TransactionDefinition own) {
 		return own != null && (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
 				|| own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_NOT_SUPPORTED);
 	}
@@ -88,11 +94,13 @@ public final class OwnTransactions {
 	}
 
 	@Nullable TransactionDefinition definition(MethodInvocation invocation) {
-		TransactionAttributeSource source = this.attributes.get();
 		Object target = invocation.getThis();
-		return (source != null)
-				? source.getTransactionAttribute(invocation.getMethod(), (target != null) ? target.getClass() : null)
-				: null;
+		return definition(invocation.getMethod(), (target != null) ? target.getClass() : null);
+	}
+
+	private @Nullable TransactionDefinition definition(Method method, @Nullable Class<?> targetClass) {
+		TransactionAttributeSource source = this.attributes.get();
+		return (source != null) ? source.getTransactionAttribute(method, targetClass) : null;
 	}
 
 }

@@ -126,7 +126,16 @@ class SelfCallsTests {
 	void callerMustHoldTheLockWithTheSafeguardsOfTheCallee() {
 		assertCalls(Safeguards.class, "plain > once (onceFor)", "plain > fenced (fenced)",
 				"otherKeyFenced > fenced (fenced)", "proceeding > pay (onStoreFailure)", "inCode > once (onceFor)",
-				"inCode > fenced (fenced)");
+				"inCode > fenced (fenced)", "both > once (onceFor)");
+	}
+
+	@Test
+	void onlyAnotherBeanIsAdvisedForOnceFor() {
+		assertThat(StartWarnings.of(this.output, Clicks.class).lines().filter((line) -> line.contains(" calls ")))
+			.hasSize(2)
+			.allSatisfy((warning) -> assertThat(warning).contains("Move the locked method to another bean")
+				.doesNotContain("give the caller"));
+		assertCalls(Clicks.class, "unlocked > pay", "sameAnnotation > pay (onceFor)");
 	}
 
 	@Test
@@ -718,6 +727,28 @@ class SelfCallsTests {
 		@DistributedLock(name = "order", key = "#id")
 		void stored(long id) {
 			this.task = () -> pay(id);
+		}
+
+	}
+
+	static class Clicks {
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "10s")
+		void pay(long id) {
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "10s")
+		void pay(long id, String coupon) {
+			pay(id);
+		}
+
+		@DistributedLock(name = "order", key = "#id", onceFor = "10s")
+		void sameAnnotation(long id) {
+			pay(id);
+		}
+
+		void unlocked(long id) {
+			pay(id);
 		}
 
 	}

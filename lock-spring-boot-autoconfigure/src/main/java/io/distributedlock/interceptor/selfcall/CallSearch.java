@@ -244,10 +244,11 @@ final class CallSearch {
 			return call.member().isConstructor() ? this.classes.find(call.member().owner(), call.member()) : null;
 		}
 		List<LockDefinition> locks = this.bean.locks().apply(method);
+		boolean once = locks.stream().anyMatch((lock) -> lock.onceFor() != null);
 		for (LockDefinition lock : locks) {
 			if (!caller.held().include(lock, method, call.arguments())) {
 				this.found.putIfAbsent(List.of(caller.entry(), method),
-						new SelfCall(caller.entry(), method, lock.spec().name(), null, caller.place()));
+						new SelfCall(caller.entry(), method, lock.spec().name(), null, once, caller.place()));
 				return null;
 			}
 		}
@@ -255,7 +256,7 @@ final class CallSearch {
 			for (Safeguard safeguard : Safeguard.values()) {
 				if (safeguard.isOf(lock, locks) && !caller.held().include(safeguard, lock, method, call.arguments())) {
 					this.found.putIfAbsent(List.of(caller.entry(), method, safeguard),
-							new SelfCall(caller.entry(), method, lock.spec().name(), safeguard, caller.place()));
+							new SelfCall(caller.entry(), method, lock.spec().name(), safeguard, once, caller.place()));
 				}
 			}
 		}
@@ -347,9 +348,11 @@ final class CallSearch {
 	 * @param callee the locked method
 	 * @param lock the name of the lock that is not taken
 	 * @param safeguard what the lock of the caller lacks, or null if it has no such lock
+	 * @param once whether the method has {@code onceFor}, which no lock of a caller
+	 * replaces
 	 * @param place where the call is
 	 */
-	record SelfCall(Executable caller, Method callee, String lock, @Nullable Safeguard safeguard,
+	record SelfCall(Executable caller, Method callee, String lock, @Nullable Safeguard safeguard, boolean once,
 			StackTraceElement place) {
 	}
 

@@ -18,7 +18,7 @@ import io.distributedlock.interceptor.key.LockKeyExpression;
  * The locks that are held at a point of the code.
  *
  * @param annotated the keys that the proxy has locked, with their permits
- * @param safeguarded those of these keys that have each safeguard
+ * @param safeguarded what each safeguard protects among these keys
  * @param acquired the specifications that the code has given to {@code LockOperations}
  */
 record HeldLocks(Map<String, Integer> annotated, Map<Safeguard, Set<String>> safeguarded, Set<Value> acquired) {
@@ -40,7 +40,8 @@ record HeldLocks(Map<String, Integer> annotated, Map<Safeguard, Set<String>> saf
 				annotated.merge(key, lock.spec().permits(), Math::min);
 				for (Safeguard safeguard : Safeguard.values()) {
 					if (safeguard.isOf(lock, locks)) {
-						safeguarded.computeIfAbsent(safeguard, (each) -> new HashSet<>()).add(key);
+						safeguarded.computeIfAbsent(safeguard, (each) -> new HashSet<>())
+							.add(safeguard.subject(method, key));
 					}
 				}
 			}
@@ -82,7 +83,8 @@ record HeldLocks(Map<String, Integer> annotated, Map<Safeguard, Set<String>> saf
 	boolean include(Safeguard safeguard, LockDefinition lock, Method method, List<Value> arguments) {
 		return this.acquired.contains(PROXY)
 				|| this.acquired.stream().anyMatch((spec) -> mayBe(spec, lock) && safeguard.mayBeOf(spec))
-				|| areAll(keys(lock, method, arguments), this.safeguarded.getOrDefault(safeguard, Set.of())::contains);
+				|| areAll(keys(lock, method, arguments), (key) -> this.safeguarded.getOrDefault(safeguard, Set.of())
+					.contains(safeguard.subject(method, key)));
 	}
 
 	private static boolean mayBe(Value spec, LockDefinition lock) {

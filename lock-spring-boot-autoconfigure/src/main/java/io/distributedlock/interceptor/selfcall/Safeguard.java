@@ -1,5 +1,6 @@
 package io.distributedlock.interceptor.selfcall;
 
+import java.lang.reflect.Method;
 import java.util.List;
 
 import io.distributedlock.OnStoreFailure;
@@ -36,6 +37,18 @@ enum Safeguard {
 			case NEVER_UNLOCKED ->
 				all.stream().anyMatch((each) -> each.onStoreFailure() != OnStoreFailure.PROCEED_UNLOCKED);
 		};
+	}
+
+	/**
+	 * Return what this safeguard protects when a method has it for a key. The marks of
+	 * {@code onceFor} belong to one method and its overloads, so those of a caller do not
+	 * stand in for them.
+	 * @param method the method
+	 * @param key the key
+	 * @return a text that ends with the key
+	 */
+	String subject(Method method, String key) {
+		return (this == ONCE_FOR) ? method.getName() + " " + key : key;
 	}
 
 	/**

@@ -29,6 +29,9 @@ public final class SelfCalls {
 
 	private static final int MAX_WARNINGS = 20;
 
+	private static final String MOVE_ONCE_FOR = "Move the locked method to another bean. An annotation on the caller "
+			+ "does not help, because 'onceFor' refuses only further calls of the same method.";
+
 	private SelfCalls() {
 	}
 
@@ -69,16 +72,17 @@ public final class SelfCalls {
 		Safeguard safeguard = call.safeguard();
 		if (safeguard != null) {
 			logger.warn(("%s calls %s without its '%s': a call on 'this' bypasses the proxy, and the caller holds lock "
-					+ "'%s' without that setting. The call is at %s. Move the locked method to another bean, or give "
-					+ "the caller the same annotation.")
+					+ "'%s' without that setting of the called method. The call is at %s. %s")
 				.formatted(caller, LockedMethod.describe(call.callee()), safeguard.attribute(), call.lock(),
-						call.place()));
+						call.place(), call.once() ? MOVE_ONCE_FOR
+								: "Move the locked method to another bean, or give the caller the same annotation."));
 			return;
 		}
 		logger.warn(("%s calls %s without its lock '%s': a call on 'this' bypasses the proxy, and the caller is not "
-				+ "known to hold that lock with the same key and mode. The call is at %s. Move the locked method to "
-				+ "another bean, give the caller the same lock, or take it with LockOperations.")
-			.formatted(caller, LockedMethod.describe(call.callee()), call.lock(), call.place()));
+				+ "known to hold that lock with the same key and mode. The call is at %s. %s")
+			.formatted(caller, LockedMethod.describe(call.callee()), call.lock(), call.place(), call.once()
+					? MOVE_ONCE_FOR
+					: "Move the locked method to another bean, give the caller the same lock, or take it with LockOperations."));
 	}
 
 }

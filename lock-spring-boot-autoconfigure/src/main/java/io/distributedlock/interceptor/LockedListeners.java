@@ -1,0 +1,150 @@
+package io.distributedlock.interceptor;
+
+import java.lang.reflect.Method;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+
+import io.distributedlock.InvalidLockDefinitionException;
+import io.distributedlock.OnContention;
+import io.distributedlock.OnStoreFailure;
+import io.distributedlock.interceptor.call.LockDefinition;
+import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.interceptor.selfcall.LockedBean;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.core.annotation.MergedAnnotation;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Finds listeners whose lock would lose their work unnoticed, because no caller learns
+ * that the method did not run. The libraries of listeners may be missing, so their types
+ * are known by name.
+ */
+final class LockedListeners {
+
+	private static final Log logger = LogFactory.getLog(LockedListeners.class);
+
+	/**
+	 * The annotations of methods whose normal return acknowledges a message. Not
+	 * {@code @EventListener}, which often skips on purpose, to run on one instance only.
+	 */
+	private static final Pattern MESSAGE_LISTENER = Pattern
+		.compile("\\w*(Kafka|Rabbit|Jms|Sqs|Pulsar|Redis|Stream|ApplicationModule)(Listener|Handler)|ServiceActivator");
+
+	private static final String TRANSACTION_LISTENER = "org.springframework.transaction.event.TransactionalEventListener";
+
+	private static final String NEVER_RUNS = "It is a fenced @TransactionalEventListener, but does not suspend the "
+			+ "completed transaction. Unless the publisher holds the same fenced lock, each call is refused, and "
+			+ "Spring only logs that.";
+
+	private static final String SUSPEND = "Add @Transactional(propagation = REQUIRES_NEW). If the application has "
+			+ "several transaction managers, or begins transactions outside the lock, add @Async, too.";
+
+	private LockedListeners() {
+	}
+
+	/**
+	 * Warn of message listeners that skip.
+	 */
+	static void reportSkips(Collection<LockedBean> beans) {
+		Set<Method> skipping = new LinkedHashSet<>();
+		forEachLock(beans, (target, lock) -> {
+			if ((lock.onContention() == OnContention.SKIP || lock.onStoreFailure() == OnStoreFailure.SKIP)
+					&& receivesMessages(target)) {
+				skipping.add(target.method());
+			}
+		});
+		skipping.forEach((method) -> logger
+			.warn(("%s is a message listener whose lock has SKIP. A skipped message is acknowledged and never "
+					+ "processed, for example if it is delivered again while a dead consumer still has the lock. "
+					+ "Use THROW. To drop duplicates, use onceFor with a fallback that throws its reason unless that "
+					+ "is a DuplicateCallException.")
+				.formatted(LockedMethod.describe(method))));
+	}
+
+	private static boolean receivesMessages(TargetMethod target) {
+		if (target.method().getName().equals("onMessage")
+				&& ClassUtils.getAllInterfacesForClassAsSet(target.userClass())
+					.stream()
+					.anyMatch((type) -> type.getSimpleName().endsWith("Listener"))) {
+			return true;
+		}
+		return annotationsOf(target).stream()
+			.anyMatch((annotation) -> MESSAGE_LISTENER.matcher(annotation.getType().getSimpleName()).matches());
+	}
+
+	/**
+	 * Find the fenced listeners that the fence would refuse after each transaction. If
+	 * another method has a fenced lock of the same name, it may be the publisher, and the
+	 * listener may enter its lock. That only causes a warning.
+	 * @param independent supplies the knowledge of transactions, or null
+	 * @return the listeners that can never run
+	 */
+	static List<InvalidLockDefinitionException> checkFences(Collection<LockedBean> beans,
+			Supplier<@Nullable IndependentMethods> independent) {
+		Map<Method, String> refused = new LinkedHashMap<>();
+		Set<String> namesOfOthers = new HashSet<>();
+		forEachLock(beans, (target, lock) -> {
+			if (lock.spec().isFenced()) {
+				// The default name is that of the method, but such locks share their keys
+				String name = lock.spec().key().startsWith("::") ? "" : lock.spec().name();
+				if (runsInCompletedTransaction(target, independent)) {
+					refused.put(target.method(), name);
+				}
+				else {
+					namesOfOthers.add(name);
+				}
+			}
+		});
+		List<InvalidLockDefinitionException> problems = new ArrayList<>();
+		refused.forEach((method, name) -> {
+			if (namesOfOthers.contains(name)) {
+				logger.warn("%s may never run. %s %s".formatted(LockedMethod.describe(method), NEVER_RUNS, SUSPEND));
+			}
+			else {
+				problems
+					.add(new InvalidLockDefinitionException(LockedMethod.describe(method), NEVER_RUNS, SUSPEND, null));
+			}
+		});
+		return problems;
+	}
+
+	private static boolean runsInCompletedTransaction(TargetMethod target,
+			Supplier<@Nullable IndependentMethods> independent) {
+		MergedAnnotation<?> listener = annotationsOf(target).get(TRANSACTION_LISTENER);
+		// Before the commit, a refusal reaches the caller. With fallbackExecution, the
+		// listener also runs without a transaction.
+		if (!listener.isPresent() || target.isAsync() || listener.getBoolean("fallbackExecution")
+				|| listener.getValue("phase").orElseThrow().toString().equals("BEFORE_COMMIT")) {
+			return false;
+		}
+		IndependentMethods methods = independent.get();
+		return methods != null && !methods.isIndependent(target.method(), target.userClass());
+	}
+
+	private static MergedAnnotations annotationsOf(TargetMethod target) {
+		return MergedAnnotations.from(target.method(), SearchStrategy.TYPE_HIERARCHY);
+	}
+
+	private static void forEachLock(Collection<LockedBean> beans, BiConsumer<TargetMethod, LockDefinition> action) {
+		for (LockedBean bean : beans) {
+			for (Method method : TargetMethod.methodsOf(bean.type())) {
+				bean.locks().apply(method).forEach((lock) -> action.accept(TargetMethod.of(method, bean.type()), lock));
+			}
+		}
+	}
+
+}

@@ -1,0 +1,181 @@
+package io.distributedlock.interceptor;
+
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.util.regex.Pattern;
+
+import io.distributedlock.DistributedLock;
+import io.distributedlock.InvalidLockDefinitionException;
+import io.distributedlock.OnContention;
+import io.distributedlock.OnStoreFailure;
+import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.event.EventListener;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.event.TransactionPhase;
+import org.springframework.transaction.event.TransactionalEventListener;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Tests for {@link LockedListeners}.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+class LockedListenersTests {
+
+	private final ApplicationContextRunner runner = new ApplicationContextRunner()
+		.withConfiguration(AutoConfigurations.of(DistributedLockAutoConfiguration.class))
+		.withPropertyValues("distributed-lock.store=memory")
+		.withUserConfiguration(Transactions.class)
+		.withBean("first", JdbcTransactionManager.class, LockedListenersTests::manager);
+
+	@Test
+	void warnsOnceOfEachMessageListenerThatSkips(CapturedOutput output) {
+		assertThat(Pattern.compile("\\.(\\w+)\\(\\w*\\) is a message listener whose lock has SKIP")
+			.matcher(StartWarnings.of(output, Consumers.class))
+			.results()
+			.map((warning) -> warning.group(1))).containsExactlyInAnyOrder("busy", "down", "composed", "onMessage");
+	}
+
+	@Test
+	void fencedListenerThatCanNeverRunPreventsTheStart() {
+		this.runner.withBean(Refused.class)
+			.run((context) -> assertThat(context).getFailure()
+				.isInstanceOf(InvalidLockDefinitionException.class)
+				.hasMessageContainingAll("Refused.credit(String)", "each call is refused", "REQUIRES_NEW"));
+	}
+
+	@Test
+	@Tag("full")
+	void fencedListenerThatMayEnterTheLockOfItsPublisherCausesAWarning(CapturedOutput output) {
+		this.runner.withBean(Refused.class).withBean(Working.class).run((context) -> {
+			assertThat(context).hasNotFailed();
+			assertThat(output).containsOnlyOnce("may never run").contains("Refused.credit(String) may never run");
+		});
+	}
+
+	@Test
+	@Tag("full")
+	void transactionOfItsOwnIsNotEnoughWithSeveralManagers(CapturedOutput output) {
+		this.runner.withBean(Working.class)
+			.withBean("second", JdbcTransactionManager.class, LockedListenersTests::manager)
+			.run((context) -> assertThat(output).containsOnlyOnce("may never run")
+				.contains("Working.own(String) may never run"));
+	}
+
+	private static JdbcTransactionManager manager() {
+		return new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:"));
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@EnableTransactionManagement
+	static class Transactions {
+
+	}
+
+	@Retention(RetentionPolicy.RUNTIME)
+	@interface KafkaListener {
+
+	}
+
+	@Retention(RetentionPolicy.RUNTIME)
+	@KafkaListener
+	@interface Payments {
+
+	}
+
+	interface MessageListener<T> {
+
+		void onMessage(T message);
+
+	}
+
+	static class Consumers implements MessageListener<String> {
+
+		@KafkaListener
+		@DistributedLock(name = "a", onContention = OnContention.SKIP)
+		@DistributedLock(name = "b", onContention = OnContention.SKIP)
+		void busy() {
+		}
+
+		@KafkaListener
+		@DistributedLock(name = "a", onStoreFailure = OnStoreFailure.SKIP)
+		void down() {
+		}
+
+		@Payments
+		@DistributedLock(name = "a", onContention = OnContention.SKIP)
+		void composed() {
+		}
+
+		@Override
+		@DistributedLock(name = "a", onContention = OnContention.SKIP)
+		public void onMessage(String message) {
+		}
+
+		@KafkaListener
+		@DistributedLock(name = "a")
+		void throwing() {
+		}
+
+		@EventListener(String.class)
+		@DistributedLock(name = "a", onContention = OnContention.SKIP)
+		void onOneInstance() {
+		}
+
+	}
+
+	static class Refused {
+
+		@TransactionalEventListener
+		@DistributedLock(name = "wallet", fenced = true)
+		void credit(String event) {
+		}
+
+	}
+
+	static class Working {
+
+		@TransactionalEventListener
+		@DistributedLock(name = "wallet", fenced = true)
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		void own(String event) {
+		}
+
+		@TransactionalEventListener
+		@Async
+		@DistributedLock(name = "wallet", fenced = true)
+		void later(String event) {
+		}
+
+		@TransactionalEventListener(phase = TransactionPhase.BEFORE_COMMIT)
+		@DistributedLock(name = "wallet", fenced = true)
+		void before(String event) {
+		}
+
+		@TransactionalEventListener(fallbackExecution = true)
+		@DistributedLock(name = "wallet", fenced = true)
+		void alsoWithout(String event) {
+		}
+
+		@TransactionalEventListener
+		@DistributedLock(name = "wallet")
+		void unfenced(String event) {
+		}
+
+	}
+
+}
