@@ -29,6 +29,7 @@ import org.springframework.data.repository.NoRepositoryBean;
 import org.springframework.data.repository.Repository;
 import org.springframework.data.repository.core.support.AbstractRepositoryMetadata;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.StringUtils;
 
 /**
  * Leaves out the repositories of Spring Data Redis in an application that has
@@ -98,6 +99,9 @@ final class UnusedRedisRepositoriesFilter implements AutoConfigurationImportFilt
 				.filter(AnnotatedBeanDefinition.class::isInstance)
 				.map((definition) -> ((AnnotatedBeanDefinition) definition).getMetadata())
 				.flatMap(RepositoryScanner::packages)
+				// Spring Boot ignores the default package, which spans the whole class
+				// path
+				.filter(StringUtils::hasText)
 				.distinct()
 				.flatMap((each) -> findCandidateComponents(each).stream())
 				.<Class<?>>map((repository) -> ClassUtils.resolveClassName(

@@ -5,6 +5,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 import org.springframework.boot.WebApplicationType;
+import org.springframework.boot.autoconfigure.AutoConfigurationPackage;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -47,11 +49,26 @@ class UnusedRedisRepositoriesFilterTests {
 		assertThat(output).contains(MESSAGE);
 	}
 
+	@Test
+	void defaultPackageIsNotSearched() {
+		// A search of the whole class path would find the Redis repository of another
+		// test
+		try (ConfigurableApplicationContext context = run(InDefaultPackage.class)) {
+			assertThat(context.getBeansOfType(KeyValueOperations.class)).isEmpty();
+		}
+	}
+
 	private static ConfigurableApplicationContext run(Class<?> application, String... arguments) {
 		return new SpringApplicationBuilder(application).web(WebApplicationType.NONE)
 			.properties("distributed-lock.store=memory",
 					"spring.autoconfigure.exclude=org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration")
 			.run(arguments);
+	}
+
+	@EnableAutoConfiguration
+	@AutoConfigurationPackage(basePackages = { "", "io.distributedlock.autoconfigure.repositories.other" })
+	static class InDefaultPackage {
+
 	}
 
 }
