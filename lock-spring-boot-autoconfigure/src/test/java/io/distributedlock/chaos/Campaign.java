@@ -16,6 +16,8 @@ import io.distributedlock.testsupport.RedisServerProcess;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 /**
  * One campaign against one topology: first some time without faults, then one fault after
  * another. In the end, no locks or waiters may be left.
@@ -28,6 +30,8 @@ final class Campaign implements AutoCloseable {
 	static final Duration TTL = Duration.ofSeconds(1);
 
 	private static final Duration CLEAN_UP_TIME = Duration.ofSeconds(30);
+
+	private static final Duration WARM_UP_TIME = Duration.ofMinutes(3);
 
 	private final Topology topology;
 
@@ -60,8 +64,10 @@ final class Campaign implements AutoCloseable {
 		this.clients.forEach(ClientProcess::probe);
 		try (ServerWatch watch = new ServerWatch(this.topology.servers(), this.topology.masters(), TTL)) {
 			this.clients.forEach(ClientProcess::start);
+			awaitEveryKindOfCall();
 			Commands commands = countCommands();
 			Map<String, Long> heap = usedHeap();
+			long firstFault = System.nanoTime();
 			injectFaults(watch);
 			pause(this.settings.calmTime());
 			this.clients.forEach(this::stop);
@@ -71,8 +77,13 @@ final class Campaign implements AutoCloseable {
 			Map<String, Long> heapAfter = usedHeap();
 			heap.keySet().retainAll(heapAfter.keySet());
 			heap.replaceAll((client, before) -> heapAfter.get(client) - before);
-			return new CampaignResult(this.settings, this.faults, history(), commands, heap, this.leftovers,
-					this.topology.mayForgetLocks() ? watch.windows() : List.of());
+			List<Interval> windows = this.topology.mayForgetLocks() ? watch.windows() : List.of();
+			// A quorum shows a mark or lock token only while a majority has it and
+			// answers
+			List<Interval> doubts = this.topology.mayForgetLocks() ? windows
+					: List.of(new Interval(firstFault, System.nanoTime()));
+			return new CampaignResult(this.settings, this.faults, history(), commands, heap, this.leftovers, windows,
+					doubts);
 		}
 	}
 
@@ -89,6 +100,17 @@ final class Campaign implements AutoCloseable {
 				this.settings.seed() + 1000L * serial, this.settings.threads(), properties);
 		this.all.add(client);
 		return client;
+	}
+
+	/**
+	 * A check that has nothing to look at would pass, too.
+	 */
+	private void awaitEveryKindOfCall() {
+		Awaitility.await().pollInSameThread().pollInterval(TTL.dividedBy(2)).atMost(WARM_UP_TIME).untilAsserted(() -> {
+			History history = history();
+			assertThat(history.events()).extracting(Event::kind).contains(Event.Kind.values());
+			assertThat(history.uses()).extracting(Hold::key).containsAll(ChaosClient.JOINED.formerKeys());
+		});
 	}
 
 	private Commands countCommands() {
@@ -168,7 +190,7 @@ final class Campaign implements AutoCloseable {
 	}
 
 	/**
-	 * Return all keys except fences and notes, which end by themselves.
+	 * Return all keys except counter keys and notes, which end by themselves.
 	 */
 	private List<String> keys() {
 		return this.topology.servers()

@@ -38,8 +38,14 @@ final class CampaignReport {
 		row("JVMs x threads", settings.clients() + " x " + settings.threads());
 		row("time with faults", settings.faultTime());
 		row("faults", result.faults().values().stream().mapToInt(Integer::intValue).sum());
-		row("holds", history.holds().size());
+		row("holds", history.holds().stream().map(Hold::id).distinct().count());
 		row("holds of a permit", history.holds().stream().filter((hold) -> hold.shared() && !hold.reads()).count());
+		row("uses of lock tokens", history.uses().stream().map(Hold::id).distinct().count());
+		row("holds of a former key",
+				history.holds()
+					.stream()
+					.filter((hold) -> ChaosClient.JOINED.formerKeys().contains(hold.key()))
+					.count());
 		row("leases lost while held, all told to the holder", history.losses().size());
 		row("violations", verdict.violations().size());
 		row("times in which a server may have forgotten locks",

@@ -18,15 +18,21 @@ import java.util.stream.Collectors;
  * beginning to the end
  * @param leftovers locks, waiters and keys that were left in clients and servers
  * @param windows when the servers may have forgotten locks
+ * @param doubts when the servers may have lost or hidden marks and lock tokens
  */
 record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, History history, Commands commands,
-		Map<String, Long> heapGrowth, List<String> leftovers, List<Interval> windows) {
+		Map<String, Long> heapGrowth, List<String> leftovers, List<Interval> windows, List<Interval> doubts) {
 
 	/**
 	 * How much longer than its bound a call may take on a machine on which servers,
 	 * clients and other tests share few processors.
 	 */
 	private static final Duration TOLERANCE = Duration.ofSeconds(5);
+
+	/**
+	 * Redis counts in whole milliseconds, and by a clock that may be adjusted.
+	 */
+	private static final Duration ROUNDING = Duration.ofMillis(20);
 
 	private static final long MAX_HEAP_GROWTH = 48L << 20;
 
@@ -42,6 +48,9 @@ record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, Hi
 	Verdict verdict() {
 		Verdict verdict = new HistoryChecker(this.windows, TOLERANCE).check(this.history);
 		List<String> violations = new ArrayList<>(verdict.violations());
+		violations.addAll(new OnceChecker(this.doubts, OnceCalls.PERIOD.minus(ROUNDING)).check(this.history));
+		violations
+			.addAll(new LockTokenChecker(this.doubts, LockTokenCalls.LIFETIME.minus(ROUNDING)).check(this.history));
 		this.leftovers.forEach((leftover) -> violations.add("Left: " + leftover));
 		this.heapGrowth.forEach((client, growth) -> {
 			if (growth > MAX_HEAP_GROWTH) {
@@ -64,12 +73,12 @@ record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, Hi
 	}
 
 	/**
-	 * Return how many attempts to acquire a lock ended in the time without faults.
+	 * Return how many calls other than releases ended in the time without faults.
 	 */
 	long attemptsWithoutFaults() {
 		return this.history.waits()
 			.stream()
-			.filter((wait) -> wait.what().startsWith("acquire"))
+			.filter((wait) -> !wait.what().startsWith("release"))
 			.filter((wait) -> this.commands.time().contains(new Interval(wait.time().to(), wait.time().to())))
 			.count();
 	}

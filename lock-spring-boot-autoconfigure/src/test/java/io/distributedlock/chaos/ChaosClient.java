@@ -18,6 +18,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import io.distributedlock.KeySpellings;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
@@ -33,6 +34,7 @@ import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.data.redis.autoconfigure.ClientResourcesBuilderCustomizer;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
@@ -47,12 +49,17 @@ public final class ChaosClient {
 	/**
 	 * The number of locks for which all clients compete.
 	 */
-	static final int HOT_KEYS = 3;
+	static final int HOT_KEYS = 2;
 
 	/**
 	 * One more such lock, which has permits. It is not used on a quorum.
 	 */
 	static final String PERMITS_KEY = "permits";
+
+	/**
+	 * One more such lock, whose key has a former spelling.
+	 */
+	static final LockSpec JOINED = KeySpellings.add(LockSpec.of("joined::a-b-7"), List.of("joined::a\\-b-7"));
 
 	private static final Duration PROBE_TIME = Duration.ofSeconds(30);
 
@@ -81,10 +88,16 @@ public final class ChaosClient {
 
 	private final HeldLocks held;
 
-	private ChaosClient(LockTemplate locks, HistoryWriter history) {
-		this.locks = locks;
-		this.history = history;
-		this.held = new HeldLocks(locks);
+	private final OnceCalls once;
+
+	private final LockTokenCalls lockTokens;
+
+	private ChaosClient(ApplicationContext context, Path history) throws IOException {
+		this.locks = context.getBean(LockTemplate.class);
+		this.history = new HistoryWriter(history);
+		this.held = new HeldLocks(this.locks);
+		this.once = new OnceCalls(context.getBean(OnceCalls.Orders.class), this.history);
+		this.lockTokens = new LockTokenCalls(this.locks, this.history, history.getParent());
 	}
 
 	/**
@@ -93,13 +106,13 @@ public final class ChaosClient {
 	 */
 	public static void main(String[] arguments) throws IOException {
 		String[] properties = List.of(arguments).subList(4, arguments.length).toArray(String[]::new);
-		LockTemplate locks = new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
+		ApplicationContext context = new SpringApplicationBuilder(Application.class, OnceCalls.Orders.class)
+			.web(WebApplicationType.NONE)
 			.properties("spring.application.name=" + arguments[0], "spring.main.banner-mode=off",
 					"logging.level.root=error")
 			.properties(properties)
-			.run()
-			.getBean(LockTemplate.class);
-		ChaosClient client = new ChaosClient(locks, new HistoryWriter(Path.of(arguments[1])));
+			.run();
+		ChaosClient client = new ChaosClient(context, Path.of(arguments[1]));
 		boolean quorum = Stream.of(properties).anyMatch((property) -> property.startsWith("distributed-lock.redlock."));
 		client.watchForStalls();
 		System.out.println("ready");
@@ -131,6 +144,7 @@ public final class ChaosClient {
 			lease.close();
 		});
 		this.locks.acquire(LockSpec.of(PERMITS_KEY).withWaitTime(PROBE_TIME)).close();
+		this.locks.acquire(JOINED.withWaitTime(PROBE_TIME)).close();
 		System.out.println("probed");
 	}
 
@@ -140,11 +154,13 @@ public final class ChaosClient {
 
 	private void start(String name, long seed, int threads, boolean withPermits) {
 		for (int i = 0; i < threads; i++) {
-			ChaosWorker worker = new ChaosWorker(this.locks, this.history, name, i, seed, withPermits);
+			ChaosWorker worker = new ChaosWorker(this.locks, this.history, this.once, this.lockTokens, name, i, seed,
+					withPermits);
 			worker.start();
 			this.workers.add(worker);
 		}
-		ChaosWorker caller = new ChaosWorker(this.locks, this.history, name, threads, seed, withPermits);
+		ChaosWorker caller = new ChaosWorker(this.locks, this.history, this.once, this.lockTokens, name, threads, seed,
+				withPermits);
 		this.arrivals = this.clock.scheduleAtFixedRate(() -> caller.arrive(this.holders), 0, ARRIVAL_INTERVAL,
 				TimeUnit.NANOSECONDS);
 	}

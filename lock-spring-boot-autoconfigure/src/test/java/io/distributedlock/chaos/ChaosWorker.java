@@ -5,12 +5,10 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 import io.distributedlock.LockInterruptedException;
@@ -27,8 +25,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class ChaosWorker extends Thread {
 
-	private static final AtomicLong ids = new AtomicLong();
-
 	/**
 	 * According to the documentation, a call must not take longer than its wait time and
 	 * this time.
@@ -39,19 +35,17 @@ final class ChaosWorker extends Thread {
 
 	private static final Duration GIVE_UP = Duration.ofSeconds(60);
 
-	private static final Duration SIGNAL_STEP = Duration.ofMillis(100);
-
-	private static final int SIGNAL_STEPS = 50;
-
-	private static final long LOOK = Duration.ofMillis(2).toNanos();
-
-	private static final long NOTE = Duration.ofMillis(20).toNanos();
-
 	private static final int PERMITS = 2;
 
 	private final LockOperations locks;
 
 	private final HistoryWriter history;
+
+	private final HoldRecorder holds;
+
+	private final OnceCalls once;
+
+	private final LockTokenCalls lockTokens;
 
 	private final String ownKey;
 
@@ -63,12 +57,15 @@ final class ChaosWorker extends Thread {
 
 	private int rounds;
 
-	ChaosWorker(LockOperations locks, HistoryWriter history, String client, int number, long seed,
-			boolean withPermits) {
+	ChaosWorker(LockOperations locks, HistoryWriter history, OnceCalls once, LockTokenCalls lockTokens, String client,
+			int number, long seed, boolean withPermits) {
 		super("worker-" + number);
 		setDaemon(true);
 		this.locks = locks;
 		this.history = history;
+		this.holds = new HoldRecorder(history, HistoryWriter.HOLD);
+		this.once = once;
+		this.lockTokens = lockTokens;
 		this.ownKey = "own-%s-%d-".formatted(client, number);
 		this.random = new Random(seed + number);
 		this.withPermits = withPermits;
@@ -94,7 +91,11 @@ final class ChaosWorker extends Thread {
 	public void run() {
 		while (!this.over) {
 			try {
-				round();
+				switch (this.random.nextInt(8)) {
+					case 0 -> this.once.pay(this.random);
+					case 1 -> this.lockTokens.call(this.random);
+					default -> round();
+				}
 			}
 			catch (Throwable ex) {
 				this.history.error(ex);
@@ -112,7 +113,7 @@ final class ChaosWorker extends Thread {
 		Outcome outcome = (this.random.nextInt(6) > 0) ? acquire(spec) : acquireAsync(spec);
 		this.history.wait("acquire-" + outcome.name(), asked, System.nanoTime(), waitTime.plus(PUNCTUALITY));
 		if (outcome.lease() != null) {
-			hold(outcome.lease(), asked, time(own, renew), spec.permits());
+			hold(spec, outcome.lease(), asked, time(own, renew));
 		}
 	}
 
@@ -134,14 +135,14 @@ final class ChaosWorker extends Thread {
 			Outcome outcome = (failure != null) ? Outcome.of((LockStoreException) failure) : Outcome.of(acquired);
 			this.history.wait("acquire-" + outcome.name(), asked, System.nanoTime(), waitTime.plus(PUNCTUALITY));
 			if (outcome.lease() != null) {
-				holders.execute(() -> holdBriefly(outcome.lease(), asked, spec.permits()));
+				holders.execute(() -> holdBriefly(spec, outcome.lease(), asked));
 			}
 		});
 	}
 
-	private void holdBriefly(LockLease lease, long asked, int permits) {
+	private void holdBriefly(LockSpec spec, LockLease lease, long asked) {
 		try {
-			hold(lease, asked, Duration.ofMillis(1), permits);
+			hold(spec, lease, asked, Duration.ofMillis(1));
 		}
 		catch (Throwable ex) {
 			this.history.error(ex);
@@ -152,9 +153,20 @@ final class ChaosWorker extends Thread {
 		if (!own && this.withPermits && this.random.nextInt(3) == 0) {
 			return LockSpec.of(ChaosClient.PERMITS_KEY).withPermits((this.random.nextInt(10) > 0) ? PERMITS : 1);
 		}
-		return LockSpec
-			.of(own ? this.ownKey + this.rounds++ : ChaosClient.hotKey(this.random.nextInt(ChaosClient.HOT_KEYS)))
+		return (own ? LockSpec.of(this.ownKey + this.rounds++) : chooseCommonLock())
 			.withMode((this.random.nextInt(3) == 0) ? LockMode.SHARED : LockMode.EXCLUSIVE);
+	}
+
+	private LockSpec chooseCommonLock() {
+		if (this.random.nextInt(3) > 0) {
+			return LockSpec.of(ChaosClient.hotKey(this.random.nextInt(ChaosClient.HOT_KEYS)));
+		}
+		// Some callers know only one spelling, like instances of other versions
+		return switch (this.random.nextInt(6)) {
+			case 0 -> LockSpec.of(ChaosClient.JOINED.key());
+			case 1 -> LockSpec.of(ChaosClient.JOINED.formerKeys().get(0));
+			default -> ChaosClient.JOINED;
+		};
 	}
 
 	private Outcome acquire(LockSpec spec) {
@@ -206,52 +218,9 @@ final class ChaosWorker extends Thread {
 		return Duration.ofNanos(this.random.nextInt((dice < 5) ? 50_000_000 : 2_000_000));
 	}
 
-	/**
-	 * Hold a lock and check it repeatedly. If the answer is yes, the lock was held at the
-	 * moment before the question, even if this JVM was suspended meanwhile.
-	 */
-	private void hold(LockLease lease, long asked, Duration time, int permits) throws InterruptedException {
-		long id = ids.incrementAndGet();
-		CountDownLatch told = new CountDownLatch(1);
-		lease.onLost((lost) -> told.countDown());
-		long from = System.nanoTime();
-		boolean held = lease.isHeld();
-		if (held) {
-			this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, from, permits);
-		}
-		long noted = from;
-		long to = from;
-		while (held && to - from < time.toNanos()) {
-			if (to - noted > NOTE) {
-				this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, to, permits);
-				noted = to;
-			}
-			LockSupport.parkNanos(Math.min(LOOK, time.toNanos() - (to - from)));
-			long look = System.nanoTime();
-			held = lease.isHeld();
-			to = held ? look : to;
-		}
-		if (to - from > 0) {
-			this.history.hold(id, lease.key(), lease.fencingToken(), asked, from, to, permits);
-		}
-		if (!held) {
-			long known = System.nanoTime();
-			this.history.loss(id, isTold(told), System.nanoTime() - known);
-		}
+	private void hold(LockSpec spec, LockLease lease, long asked, Duration time) throws InterruptedException {
+		this.holds.hold(spec, lease, asked, time);
 		release(lease);
-	}
-
-	/**
-	 * Wait for a signal in steps, so that a suspension of this JVM costs at most one
-	 * step.
-	 */
-	private static boolean isTold(CountDownLatch told) throws InterruptedException {
-		for (int i = 0; i < SIGNAL_STEPS; i++) {
-			if (told.await(SIGNAL_STEP.toMillis(), TimeUnit.MILLISECONDS)) {
-				return true;
-			}
-		}
-		return false;
 	}
 
 	private void release(LockLease lease) {

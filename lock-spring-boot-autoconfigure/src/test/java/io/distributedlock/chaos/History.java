@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * The actions of the clients of a campaign, as recorded by the clients.
@@ -16,6 +17,10 @@ import java.util.Map;
 final class History {
 
 	private final Map<String, Hold> holds = new LinkedHashMap<>();
+
+	private final Map<String, Hold> uses = new LinkedHashMap<>();
+
+	private final List<Event> events = new ArrayList<>();
 
 	private final List<Wait> waits = new ArrayList<>();
 
@@ -37,8 +42,9 @@ final class History {
 
 	private void add(String client, String[] line) {
 		switch (line[0]) {
-			case HistoryWriter.HOLD -> add(new Hold(client + "-" + line[1], line[2], Long.parseLong(line[3]),
-					Long.parseLong(line[4]), interval(line, 5), Integer.parseInt(line[7])));
+			case HistoryWriter.HOLD -> holds(client, line).forEach(this::add);
+			case HistoryWriter.USE -> holds(client, line).forEach(this::addUse);
+			case HistoryWriter.EVENT -> add(new Event(Event.Kind.valueOf(line[1]), line[2], interval(line, 3)));
 			case HistoryWriter.WAIT ->
 				add(new Wait(client, line[1], interval(line, 2), Duration.ofNanos(Long.parseLong(line[4]))));
 			case HistoryWriter.STALL -> add(new Stall(client, interval(line, 1)));
@@ -49,12 +55,32 @@ final class History {
 		}
 	}
 
+	/**
+	 * Return a hold for each key of a line, as a joined key must exclude the holders of
+	 * each of its spellings.
+	 */
+	private static Stream<Hold> holds(String client, String[] line) {
+		return Stream.of(line[2].split(","))
+			.map((key) -> new Hold(client + "-" + line[1], key, Long.parseLong(line[3]), Long.parseLong(line[4]),
+					interval(line, 5), Integer.parseInt(line[7])));
+	}
+
 	private static Interval interval(String[] line, int index) {
 		return new Interval(Long.parseLong(line[index]), Long.parseLong(line[index + 1]));
 	}
 
 	History add(Hold hold) {
-		this.holds.merge(hold.id(), hold, Hold::until);
+		this.holds.merge(hold.id() + " " + hold.key(), hold, Hold::until);
+		return this;
+	}
+
+	History addUse(Hold use) {
+		this.uses.merge(use.id() + " " + use.key(), use, Hold::until);
+		return this;
+	}
+
+	History add(Event event) {
+		this.events.add(event);
 		return this;
 	}
 
@@ -75,6 +101,18 @@ final class History {
 
 	Collection<Hold> holds() {
 		return this.holds.values();
+	}
+
+	/**
+	 * Return the holds through lock tokens, which repeat the fencing token of an earlier
+	 * hold.
+	 */
+	Collection<Hold> uses() {
+		return this.uses.values();
+	}
+
+	List<Event> events() {
+		return this.events;
 	}
 
 	List<Wait> waits() {

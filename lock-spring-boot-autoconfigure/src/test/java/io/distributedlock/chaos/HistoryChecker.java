@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 import org.jspecify.annotations.Nullable;
 
@@ -37,10 +38,9 @@ final class HistoryChecker {
 		List<Overlap> expected = new ArrayList<>();
 		List<Overlap> unexpected = new ArrayList<>();
 		List<String> violations = new ArrayList<>(history.errors());
-		byKey(history).forEach((holds) -> {
-			overlaps(holds).forEach((overlap) -> (isInAWindow(overlap.time()) ? expected : unexpected).add(overlap));
-			checkTokens(holds, violations);
-		});
+		byKey(Stream.concat(history.holds().stream(), history.uses().stream())).forEach((holds) -> overlaps(holds)
+			.forEach((overlap) -> (isInAWindow(overlap.time()) ? expected : unexpected).add(overlap)));
+		byKey(history.holds().stream()).forEach((holds) -> checkTokens(holds, violations));
 		unexpected.forEach((overlap) -> violations
 			.add((overlap.isShared() ? "More holders than permits: " : "Two holders: ") + overlap));
 		List<Duration> excesses = excesses(history, violations);
@@ -52,8 +52,8 @@ final class HistoryChecker {
 		return new Verdict(expected, excesses, violations);
 	}
 
-	private static Collection<List<Hold>> byKey(History history) {
-		return history.holds().stream().collect(Collectors.groupingBy(Hold::key)).values();
+	private static Collection<List<Hold>> byKey(Stream<Hold> holds) {
+		return holds.collect(Collectors.groupingBy(Hold::key)).values();
 	}
 
 	private boolean isInAWindow(Interval time) {

@@ -163,8 +163,8 @@ class HistoryCheckerTests {
 	void historyReadsTheRecordsOfClients(@TempDir Path directory) throws Exception {
 		Path file = directory.resolve("a.txt");
 		HistoryWriter writer = new HistoryWriter(file);
-		writer.hold(1, "k", 7, 3, 10, 10, 2);
-		writer.hold(1, "k", 7, 3, 10, 20, 2);
+		writer.hold(HistoryWriter.HOLD, 1, "k", 7, 3, 10, 10, 2);
+		writer.hold(HistoryWriter.HOLD, 1, "k", 7, 3, 10, 20, 2);
 		writer.wait("acquire", 3, 10, Duration.ofNanos(50));
 		writer.stall(1, 2);
 		writer.loss(1, false, 1);
@@ -178,6 +178,28 @@ class HistoryCheckerTests {
 		assertThat(this.history.losses()).containsExactly(new Loss("a-1", false, Duration.ofNanos(1)));
 		assertThat(check().violations()).containsExactly("a: error java.lang.IllegalStateException: one two",
 				"The holder was not told in PT0.000000001S that it lost a-1");
+	}
+
+	@Test
+	void holderOfAJoinedKeyBesideOneOfEitherSpellingIsFound(@TempDir Path directory) throws Exception {
+		Path file = directory.resolve("a.txt");
+		HistoryWriter writer = new HistoryWriter(file);
+		writer.hold(HistoryWriter.HOLD, 1, "current,former", 1, 0, 10, 50, 1);
+		writer.hold(HistoryWriter.HOLD, 2, "current", 2, 0, 20, 30, 1);
+		writer.hold(HistoryWriter.HOLD, 3, "former", 3, 0, 20, 30, 1);
+		this.history.read("a", file);
+		assertThat(check().violations()).satisfiesExactlyInAnyOrder(
+				(violation) -> assertThat(violation).startsWith("Two holders: current: a-1 ").contains("a-2"),
+				(violation) -> assertThat(violation).startsWith("Two holders: former: a-1 ").contains("a-3"));
+	}
+
+	@Test
+	void usesOfALockTokenShareItsFencingTokenButMustTakeTurns() {
+		hold("a", 5, 0, 10, 20);
+		this.history.addUse(new Hold("b", "k", 5, 21, new Interval(30, 40)));
+		assertThat(check().violations()).isEmpty();
+		this.history.addUse(new Hold("c", "k", 5, 21, new Interval(35, 50)));
+		assertThat(check().violations()).singleElement().asString().startsWith("Two holders: k: b ");
 	}
 
 	@Test

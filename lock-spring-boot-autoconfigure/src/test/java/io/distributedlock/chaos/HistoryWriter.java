@@ -16,6 +16,10 @@ final class HistoryWriter {
 
 	static final String HOLD = "hold";
 
+	static final String USE = "use";
+
+	static final String EVENT = "event";
+
 	static final String WAIT = "wait";
 
 	static final String STALL = "stall";
@@ -30,8 +34,17 @@ final class HistoryWriter {
 		this.out = Files.newOutputStream(file);
 	}
 
-	void hold(long id, String key, long token, long asked, long from, long to, int permits) {
-		write("%s %d %s %d %d %d %d %d".formatted(HOLD, id, key, token, asked, from, to, permits));
+	/**
+	 * Record a hold, or its continuation.
+	 * @param kind {@link #HOLD}, or {@link #USE} for the use of a lock token
+	 * @param keys the keys that the holder has, separated by commas
+	 */
+	void hold(String kind, long id, String keys, long token, long asked, long from, long to, int permits) {
+		write("%s %d %s %d %d %d %d %d".formatted(kind, id, keys, token, asked, from, to, permits));
+	}
+
+	void event(Event.Kind kind, String subject, long from, long to) {
+		write("%s %s %s %d %d".formatted(EVENT, kind, subject, from, to));
 	}
 
 	void wait(String what, long from, long to, Duration bound) {

@@ -1,6 +1,7 @@
 package io.distributedlock.chaos;
 
 import java.time.Duration;
+import java.util.Collection;
 
 /**
  * A span of time by {@link System#nanoTime()}, which all JVMs of a machine share on
@@ -19,6 +20,10 @@ record Interval(long from, long to) {
 
 	boolean contains(Interval other) {
 		return other.from - this.from >= 0 && this.to - other.to >= 0;
+	}
+
+	boolean meetsAny(Collection<Interval> others) {
+		return others.stream().anyMatch((other) -> other.to - this.from >= 0 && this.to - other.from >= 0);
 	}
 
 	/**

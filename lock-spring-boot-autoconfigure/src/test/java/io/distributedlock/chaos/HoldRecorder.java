@@ -1,0 +1,98 @@
+package io.distributedlock.chaos;
+
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+import io.distributedlock.LockLease;
+import io.distributedlock.LockSpec;
+
+/**
+ * Works under a lease, and records for how long it was held and whether its holder was
+ * told of a loss.
+ */
+final class HoldRecorder {
+
+	private static final AtomicLong ids = new AtomicLong();
+
+	private static final Duration SIGNAL_STEP = Duration.ofMillis(100);
+
+	private static final int SIGNAL_STEPS = 50;
+
+	private static final long LOOK = Duration.ofMillis(2).toNanos();
+
+	private static final long NOTE = Duration.ofMillis(20).toNanos();
+
+	private final HistoryWriter history;
+
+	private final String kind;
+
+	/**
+	 * Create a recorder.
+	 * @param kind {@link HistoryWriter#HOLD} or {@link HistoryWriter#USE}
+	 */
+	HoldRecorder(HistoryWriter history, String kind) {
+		this.history = history;
+		this.kind = kind;
+	}
+
+	/**
+	 * Return all keys that the holder of a lock has, separated by commas.
+	 */
+	static String keysOf(LockSpec spec) {
+		return Stream.concat(Stream.of(spec.key()), spec.formerKeys().stream()).collect(Collectors.joining(","));
+	}
+
+	/**
+	 * Hold a lock and check it repeatedly. If the answer is yes, the lock was held at the
+	 * moment before the question, even if this JVM was suspended meanwhile.
+	 */
+	void hold(LockSpec spec, LockLease lease, long asked, Duration time) throws InterruptedException {
+		long id = ids.incrementAndGet();
+		String keys = keysOf(spec);
+		CountDownLatch told = new CountDownLatch(1);
+		lease.onLost((lost) -> told.countDown());
+		long from = System.nanoTime();
+		boolean held = lease.isHeld();
+		if (held) {
+			this.history.hold(this.kind, id, keys, lease.fencingToken(), asked, from, from, spec.permits());
+		}
+		long noted = from;
+		long to = from;
+		while (held && to - from < time.toNanos()) {
+			if (to - noted > NOTE) {
+				this.history.hold(this.kind, id, keys, lease.fencingToken(), asked, from, to, spec.permits());
+				noted = to;
+			}
+			LockSupport.parkNanos(Math.min(LOOK, time.toNanos() - (to - from)));
+			long look = System.nanoTime();
+			held = lease.isHeld();
+			to = held ? look : to;
+		}
+		if (to - from > 0) {
+			this.history.hold(this.kind, id, keys, lease.fencingToken(), asked, from, to, spec.permits());
+		}
+		if (!held) {
+			long known = System.nanoTime();
+			this.history.loss(id, isTold(told), System.nanoTime() - known);
+		}
+	}
+
+	/**
+	 * Wait for a signal in steps, so that a suspension of this JVM costs at most one
+	 * step.
+	 */
+	private static boolean isTold(CountDownLatch told) throws InterruptedException {
+		for (int i = 0; i < SIGNAL_STEPS; i++) {
+			if (told.await(SIGNAL_STEP.toMillis(), TimeUnit.MILLISECONDS)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+}
