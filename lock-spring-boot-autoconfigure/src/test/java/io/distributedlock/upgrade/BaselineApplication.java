@@ -49,9 +49,9 @@ import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
  * An application that compiles against every release. It reads commands from its standard
  * input, with tabs between the words, and appends what it does to a {@link Journal}.
  */
-public final class BaselineApplication {
+public class BaselineApplication {
 
-	private static String side;
+	static String side;
 
 	private static Path journal;
 
@@ -67,14 +67,13 @@ public final class BaselineApplication {
 	private volatile boolean stopping;
 
 	public static void main(String[] arguments) {
+		new BaselineApplication().serve(arguments);
+	}
+
+	void serve(String[] arguments) {
 		side = arguments[0];
 		journal = Path.of(arguments[1]);
 		Thread.setDefaultUncaughtExceptionHandler((thread, ex) -> recordError(ex));
-		new BaselineApplication().serve();
-		Runtime.getRuntime().halt(0);
-	}
-
-	private void serve() {
 		while (this.commands.hasNext()) {
 			String[] words = this.commands.next().split("\t");
 			try {
@@ -84,9 +83,10 @@ public final class BaselineApplication {
 				reply((ex instanceof LockNotAcquiredException) ? "busy" : ex.toString());
 			}
 		}
+		Runtime.getRuntime().halt(0);
 	}
 
-	private String replyTo(String command, String[] arguments) throws Exception {
+	String replyTo(String command, String[] arguments) throws Exception {
 		return switch (command) {
 			case "jobs" -> endpoint().locks(null, "jobs", null, null, null).toString();
 			case "lock" -> endpoint().locks(arguments[0], null, null, null, null).toString();
@@ -97,18 +97,31 @@ public final class BaselineApplication {
 		};
 	}
 
-	private LocksEndpoint endpoint() {
-		return this.context.getBean(LocksEndpoint.class);
+	Class<?>[] sources() {
+		return new Class<?>[] { Locks.class, Keys.class, Jobs.class };
+	}
+
+	<T> T bean(Class<T> type) {
+		return this.context.getBean(type);
+	}
+
+	LocksEndpoint endpoint() {
+		return bean(LocksEndpoint.class);
+	}
+
+	/**
+	 * Reply to the current command, and go on with it at the next line.
+	 */
+	void pause() {
+		reply("ok");
+		this.commands.next();
 	}
 
 	private void execute(String command, String[] arguments) throws Exception {
 		switch (command) {
 			case "start" -> start(arguments);
 			case "contend" -> List.of(arguments).forEach(this::contend);
-			case "hold" -> lockKey(arguments[0], arguments[1], arguments[2], () -> {
-				reply("ok");
-				this.commands.next();
-			});
+			case "hold" -> lockKey(arguments[0], arguments[1], arguments[2], this::pause);
 			case "try" -> lockKey(arguments[0], arguments[1], arguments[2], LockLease::ensureCurrent);
 			case "run-jobs" -> this.context.getBean(LateScheduler.class).runUntil(Instant.parse(arguments[0]));
 			case "stop" -> stop();
@@ -118,7 +131,7 @@ public final class BaselineApplication {
 
 	private void start(String[] properties) {
 		this.stopping = false;
-		this.context = new SpringApplicationBuilder(Locks.class, Keys.class, Jobs.class).web(WebApplicationType.NONE)
+		this.context = new SpringApplicationBuilder(sources()).web(WebApplicationType.NONE)
 			.bannerMode(Banner.Mode.OFF)
 			.properties(properties)
 			.run();
@@ -187,11 +200,11 @@ public final class BaselineApplication {
 		}
 	}
 
-	private LockOperations locks() {
+	LockOperations locks() {
 		return this.context.getBean(LockOperations.class);
 	}
 
-	private static void section(String lock, String kind, long millis) {
+	static void section(String lock, String kind, long millis) {
 		String section = "%s %s %s %d".formatted(lock, side, kind, LockLease.ensureCurrent().fencingToken());
 		record("enter " + section);
 		LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(millis));

@@ -3,24 +3,31 @@ package io.distributedlock.upgrade;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 import io.distributedlock.testsupport.FaultProxy;
 import io.distributedlock.testsupport.JavaProcess;
 import io.distributedlock.testsupport.RedisClusterProcess;
 import io.distributedlock.testsupport.RedisServerProcess;
+import org.jspecify.annotations.Nullable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * A JVM of a release ("old") beside one of the current code ("new"), and the stores
- * "redis", "redlock" and "cluster". Both JVMs connect as the Redis user that the release
- * documents. A round trip takes 2 ms, except on the Cluster, whose nodes announce their
- * own addresses.
+ * "redis", "redlock", "cluster" and "memory". Both JVMs connect as the Redis user that
+ * the release documents. A round trip takes 2 ms, except on the Cluster, whose nodes
+ * announce their own addresses.
  */
 final class Deployment implements AutoCloseable {
 
@@ -53,6 +60,7 @@ final class Deployment implements AutoCloseable {
 						"distributed-lock.redlock.nodes-persist-every-write=true",
 						"distributed-lock.redlock.node-timeout=5s", "distributed-lock.redlock.connect-timeout=10s"));
 		this.storeSettings.put("cluster", startCluster(release));
+		this.storeSettings.put("memory", "distributed-lock.store=memory");
 		this.journal = new Journal(directory.resolve("journal"));
 		this.sides.put("old", release.startOnEarlierCode("old", this.journal.file().toString()));
 		this.sides.put("new", release.startOnCurrentCode("new", this.journal.file().toString()));
@@ -86,11 +94,40 @@ final class Deployment implements AutoCloseable {
 	}
 
 	/**
-	 * Return the servers of all stores that have a key.
+	 * Start both applications before their daily job is due.
+	 * @return a time soon after the due time
 	 */
-	List<RedisServerProcess> serversWith(String key) {
+	Instant startJobs(String store, String... settings) throws IOException {
+		for (Duration lead = Duration.ofSeconds(3);; lead = lead.multipliedBy(2)) {
+			Instant due = Instant.now().plus(lead).truncatedTo(ChronoUnit.SECONDS);
+			start(store, "daily-cron=" + DateTimeFormatter.ofPattern("s m H * * *").format(due.atZone(ZoneOffset.UTC)),
+					String.join("\t", settings));
+			if (Instant.now().isBefore(due)) {
+				return due.plusMillis(500);
+			}
+			tellBoth("stop");
+		}
+	}
+
+	/**
+	 * Return what the endpoint of one side says of the last run of a job, or null.
+	 */
+	@Nullable String lastRun(String side, String job) {
+		Matcher matcher = Pattern.compile("name=" + Pattern.quote(job) + ", (outcome=.*?), nextDue=")
+			.matcher(request(side, "jobs"));
+		return matcher.find() ? matcher.group(1) : null;
+	}
+
+	/**
+	 * Send a command for each key that matches a pattern, to each server that has it.
+	 * @return the replies
+	 */
+	List<Object> onEachKey(String pattern, String command) {
 		// Unlike EXISTS, KEYS is never redirected to another node of a Cluster
-		return this.servers.stream().filter((server) -> List.of(key).equals(server.cli("KEYS", key))).toList();
+		return this.servers.stream()
+			.flatMap((server) -> ((List<?>) server.cli("KEYS", pattern)).stream()
+				.map((key) -> server.cli(command, (String) key)))
+			.toList();
 	}
 
 	/**

@@ -31,7 +31,7 @@ final class EarlierVersion {
 	/**
 	 * Build the library from the git history, unless an earlier run has done so.
 	 * @param commit the commit
-	 * @param program a main class that uses no other test class
+	 * @param program a main class that compiles against that commit
 	 */
 	EarlierVersion(String commit, Class<?> program) throws Exception {
 		this.directory = Files.createDirectories(Path.of("target", "earlier-versions", commit).toAbsolutePath());
@@ -60,8 +60,9 @@ final class EarlierVersion {
 	}
 
 	private void compile(Path sources, String output) throws IOException {
-		List<String> arguments = new ArrayList<>(List.of("--release", "17", "-parameters", "-proc:none", "-encoding",
-				"UTF-8", "-cp", earlierClassPath(), "-d", this.directory.resolve(output).toString()));
+		List<String> arguments = new ArrayList<>(
+				List.of("--release", "17", "-parameters", "-proc:none", "-encoding", "UTF-8", "-sourcepath",
+						"src/test/java", "-cp", earlierClassPath(), "-d", this.directory.resolve(output).toString()));
 		try (Stream<Path> files = Files.walk(sources)) {
 			files.map(Path::toString).filter((file) -> file.endsWith(".java")).forEach(arguments::add);
 		}
@@ -88,6 +89,13 @@ final class EarlierVersion {
 			.filter((entry) -> entry.endsWith(".jar"));
 		Stream<Path> code = Stream.concat(Stream.of(this.directory.resolve("program")), Stream.of(library));
 		return Stream.concat(code.map(Path::toString), dependencies).collect(Collectors.joining(File.pathSeparator));
+	}
+
+	/**
+	 * Return a resource of this version.
+	 */
+	Path resource(String name) {
+		return this.directory.resolve(MAIN + "/resources").resolve(name);
 	}
 
 	/**

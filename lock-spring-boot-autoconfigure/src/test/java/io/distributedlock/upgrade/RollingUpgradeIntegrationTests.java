@@ -4,15 +4,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.ZoneOffset;
-import java.time.format.DateTimeFormatter;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -138,7 +133,7 @@ class RollingUpgradeIntegrationTests {
 	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
 			"cluster, new, old" })
 	void jobsRunOnceAndMoveToTheRemainingVersion(String store, String first, String second) throws Exception {
-		String afterDueTime = startJobs(store, Duration.ofSeconds(3)).plusMillis(500).toString();
+		String afterDueTime = deployment.startJobs(store).toString();
 		deployment.tell(first, "run-jobs", afterDueTime);
 		deployment.tell(second, "run-jobs", afterDueTime);
 		int runs = runsOf("frequent-cron").size();
@@ -155,26 +150,19 @@ class RollingUpgradeIntegrationTests {
 			"cluster, new, old" })
 	void recordAloneKeepsTheOtherVersionFromRepeatingAJob(String store, String first, String second) throws Exception {
 		assumeThat(release.documentsKey(":job")).as("the release has job records").isTrue();
-		String afterDueTime = startJobs(store, Duration.ofSeconds(3)).plusMillis(500).toString();
+		String afterDueTime = deployment.startJobs(store).toString();
 		deployment.tell(first, "run-jobs", afterDueTime);
 		for (String job : RARE_JOBS) {
-			String idleLock = "lock:{%s}".formatted(job);
-			deployment.serversWith(idleLock).forEach((server) -> server.cli("DEL", idleLock));
+			// The idle lock
+			deployment.onEachKey("lock:{%s}".formatted(job), "DEL");
 		}
 		deployment.tell(second, "run-jobs", afterDueTime);
 		for (String job : RARE_JOBS) {
 			assertThat(runsOf(job)).as("runs of %s", job).containsExactly(first);
-			String lastRun = lastRun(first, job);
+			String lastRun = deployment.lastRun(first, job);
 			assertThat(lastRun).contains(job.equals("failing") ? "outcome=failed" : "outcome=succeeded");
-			assertThat(lastRun(second, job)).as("%s in the endpoint", job).isEqualTo(lastRun);
+			assertThat(deployment.lastRun(second, job)).as("%s in the endpoint", job).isEqualTo(lastRun);
 		}
-	}
-
-	private String lastRun(String side, String job) {
-		String jobs = deployment.request(side, "jobs");
-		Matcher matcher = Pattern.compile("name=" + job + ", (outcome=.*?), nextDue=").matcher(jobs);
-		assertThat(matcher.find()).as("%s in %s", job, jobs).isTrue();
-		return matcher.group(1);
 	}
 
 	@Test
@@ -186,7 +174,7 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	private Set<String> fieldsWrittenBy(String side) throws IOException {
-		String afterDueTime = startJobs("redis", Duration.ofSeconds(3)).plusMillis(500).toString();
+		String afterDueTime = deployment.startJobs("redis").toString();
 		// A record gets its floor when its list of cron times overflows
 		deployment.redis()
 			.cli("SET", "lock:{daily-cron}:job",
@@ -222,25 +210,11 @@ class RollingUpgradeIntegrationTests {
 		}
 	}
 
-	/**
-	 * Start both applications before their daily job is due, and return its due time.
-	 */
-	private Instant startJobs(String store, Duration lead) throws IOException {
-		Instant due = Instant.now().plus(lead).truncatedTo(ChronoUnit.SECONDS);
-		deployment.start(store,
-				"daily-cron=" + DateTimeFormatter.ofPattern("s m H * * *").format(due.atZone(ZoneOffset.UTC)));
-		if (Instant.now().isBefore(due)) {
-			return due;
-		}
-		stopApplications();
-		return startJobs(store, lead.multipliedBy(2));
-	}
-
 	private List<String> runsOf(String job) throws IOException {
 		return deployment.journal().verifiedSections(job).stream().map(Section::side).toList();
 	}
 
-	private static void await(String what, Callable<Boolean> condition) {
+	static void await(String what, Callable<Boolean> condition) {
 		Awaitility.await(what).pollInSameThread().pollDelay(Duration.ZERO).atMost(Deployment.TIMEOUT).until(condition);
 	}
 

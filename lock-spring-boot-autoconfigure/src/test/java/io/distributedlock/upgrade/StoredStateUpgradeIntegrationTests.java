@@ -1,0 +1,194 @@
+package io.distributedlock.upgrade;
+
+import java.io.IOException;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+
+import io.distributedlock.testsupport.JavaProcess;
+import io.distributedlock.upgrade.Journal.Section;
+import org.awaitility.Awaitility;
+import org.h2.tools.Server;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.AfterParameterizedClassInvocation;
+import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
+
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * A release and the current code honour each other's marks, lock tokens, records of jobs
+ * with keys, and rows of the fence.
+ */
+@ParameterizedClass(name = "{0}", allowZeroInvocations = true)
+@MethodSource("baselines")
+class StoredStateUpgradeIntegrationTests {
+
+	private static final List<String> WITHOUT_THESE_FEATURES = List.of("851d95a", "cda8f14");
+
+	/**
+	 * The first parts of two keys. The second key also has a former spelling.
+	 */
+	private static final List<String> KEYS = List.of("a", "a-b");
+
+	private static final String MAX_TTL = "distributed-lock.redlock.max-ttl=1h";
+
+	private static final String SCHEMA = "io/distributedlock/transaction/fence/schema-h2.sql";
+
+	private static EarlierVersion release;
+
+	private static Deployment deployment;
+
+	@Parameter
+	String commit;
+
+	static Stream<String> baselines() throws IOException {
+		return RollingUpgradeIntegrationTests.baselines()
+			.stream()
+			.filter((commit) -> !WITHOUT_THESE_FEATURES.contains(commit));
+	}
+
+	@BeforeParameterizedClassInvocation
+	static void startProcesses(String commit, @TempDir Path directory) throws Exception {
+		release = new EarlierVersion(commit, StoredStateApplication.class);
+		deployment = new Deployment(release, directory);
+	}
+
+	@AfterEach
+	void stopApplications() {
+		deployment.tellBoth("stop");
+	}
+
+	@AfterParameterizedClassInvocation
+	static void stopProcesses() {
+		deployment.close();
+	}
+
+	@InBothDirections
+	void markRefusesTheDuplicatesOfTheOtherVersion(String store, String first, String second) throws Exception {
+		deployment.start(store, MAX_TTL);
+		for (String order : KEYS) {
+			assertThat(deployment.request(second, "pay", order, "fail")).isEqualTo("PlannedFailure");
+			deployment.tell(first, "pay", order, "pause");
+			CompletableFuture<String> waiting = CompletableFuture
+				.supplyAsync(() -> deployment.request(second, "pay", order, "succeed"));
+			RollingUpgradeIntegrationTests.await("a waiting duplicate", () -> Stream.of("queue", "waiters")
+				.anyMatch((end) -> !deployment.onEachKey("lock:{order::" + order + "-7}:" + end, "TYPE").isEmpty()));
+			deployment.tell(first, "go on");
+			assertThat(waiting.get()).as("the waiting duplicate").isEqualTo("DuplicateCallException");
+			assertThat(deployment.request(second, "pay", order, "succeed")).isEqualTo("DuplicateCallException");
+			deployment.request(second, "force-release",
+					"once.%s-Shop.pay::order::%s-7".formatted(StoredStateApplication.class.getName(), order));
+			deployment.tell(first, "pay", order, "succeed");
+		}
+	}
+
+	@InBothDirections
+	void lockTokenWorksInTheOtherVersion(String store, String first, String second) throws Exception {
+		deployment.start(store, MAX_TTL);
+		for (String document : KEYS) {
+			String[] made = deployment.request(first, "make", document).split(" ");
+			String fencingToken = made[0];
+			String token = made[1];
+			assertThat(deployment.request(second, "edit", document)).isEqualTo("busy, with the label");
+			assertThat(deployment.request(second, "use", document, token, "succeed")).isEqualTo(fencingToken);
+			assertThat(whenFree(second, "extend", document, token)).isEqualTo("ok");
+			RollingUpgradeIntegrationTests.await("the extension of each spelling",
+					() -> deployment.onEachKey("lock:{document::*}", "TTL")
+						.stream()
+						.filter((seconds) -> (Long) seconds > Duration.ofMinutes(20).toSeconds())
+						.count() >= (KEYS.indexOf(document) + 1) * (store.equals("redlock") ? 2 : 1));
+			assertThat(whenFree(first, "use", document, token, "pause")).isEqualTo("ok");
+			String beside = deployment.request(second, "use", document, token, "succeed");
+			assertThat(deployment.request(first, "go on")).isEqualTo(fencingToken);
+			assertThat(beside).as("a use beside that of the other version").isEqualTo("busy");
+			assertThat(whenFree(second, "release", document, token)).isEqualTo("RELEASED");
+			assertThat(deployment.request(first, "use", document, token, "succeed"))
+				.isEqualTo("InvalidLockTokenException");
+			assertThat(Long.parseLong(whenFree(first, "edit", document))).isGreaterThan(Long.parseLong(fencingToken));
+		}
+	}
+
+	@InBothDirections
+	void recordOfAKeyKeepsTheOtherVersionFromRepeatingItsJob(String store, String first, String second)
+			throws Exception {
+		String afterDueTime = deployment.startJobs(store, MAX_TTL).toString();
+		deployment.tell(first, "run-jobs", afterDueTime);
+		deployment.onEachKey("lock:{billing::*}", "DEL");
+		deployment.tell(second, "run-jobs", afterDueTime);
+		for (String tenant : List.of("acme", "a,b=c%", "failing", "only-old", "only-new")) {
+			assertThat(deployment.journal().verifiedSections(tenant)).as("runs for %s", tenant)
+				.extracting(Section::side)
+				.containsExactly(tenant.equals("only-" + second) ? second : first);
+			String job = "billing::" + tenant;
+			String outcome = tenant.equals("failing") ? "outcome=failed" : "outcome=succeeded";
+			RollingUpgradeIntegrationTests.await(job + " in both endpoints", () -> {
+				String lastRun = deployment.lastRun(first, job);
+				return lastRun != null && lastRun.contains(outcome) && lastRun.equals(deployment.lastRun(second, job));
+			});
+		}
+	}
+
+	/**
+	 * With their locks in memory, both versions hold the lock at once, and only the fence
+	 * can refuse a commit. The table is that of the former holder's version.
+	 */
+	@ParameterizedTest
+	@CsvSource({ "old, new", "new, old" })
+	void fenceRefusesAFormerHolderOfTheOtherVersion(String former, String successor) throws Exception {
+		try (JavaProcess h2 = JavaProcess.start(List.of("-Dh2.bindAddress=127.0.0.1"), Server.class, "-tcp", "-tcpPort",
+				"0", "-ifNotExists")) {
+			String port = h2.awaitLine((line) -> line.contains("tcp://"), Deployment.TIMEOUT)
+				.replaceFirst(".*:(\\d+).*", "$1");
+			String url = "jdbc:h2:tcp://127.0.0.1:%s/mem:shop;DB_CLOSE_DELAY=-1".formatted(port);
+			JdbcTemplate database = new JdbcTemplate(new DriverManagerDataSource(url));
+			database.execute(Files
+				.readString(former.equals("old") ? release.resource(SCHEMA) : Path.of("target/classes", SCHEMA)));
+			database.execute("create table wallet as select 0 as balance");
+			deployment.start("memory", "database=" + url, "distributed-lock.fence.initialize-schema=never",
+					"distributed-lock.ttl=20m");
+			deployment.tell(former, "deposit", "pause");
+			deployment.tell(successor, "deposit", "succeed");
+			assertThat(deployment.request(former, "go on")).isEqualTo("LockLostException");
+			deployment.tell(former, "deposit", "succeed");
+			assertThat(database.queryForObject("select balance from wallet", Integer.class)).isEqualTo(2);
+		}
+	}
+
+	/**
+	 * Repeat a command while its lock is busy. On a quorum, the previous release may not
+	 * have reached every node yet.
+	 */
+	private static String whenFree(String side, String... command) {
+		return Awaitility.await()
+			.pollInSameThread()
+			.pollDelay(Duration.ZERO)
+			.atMost(Deployment.TIMEOUT)
+			.until(() -> deployment.request(side, command), (reply) -> !reply.startsWith("busy"));
+	}
+
+	/**
+	 * Runs a test on each store, once with each version as the first.
+	 */
+	@Retention(RetentionPolicy.RUNTIME)
+	@ParameterizedTest
+	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
+			"cluster, new, old" })
+	@interface InBothDirections {
+
+	}
+
+}
