@@ -48,6 +48,12 @@ jobs:
       - name: Verify with all tests
         if: matrix.options
         run: mvn -B -ntp verify ${{ matrix.options }}
+      - name: Name the skipped tests
+        if: matrix.options
+        run: .ci/skipped-tests
+      - name: Run the fault campaign
+        if: matrix.options
+        run: .ci/campaign
       - name: Test upgrades from earlier versions
         if: matrix.options
         run: .ci/upgrades && .ci/released-tests
