@@ -48,15 +48,15 @@ class BenchmarksIntegrationTests {
 	@Test
 	@Tag("full")
 	void measuresTheAnnotatedCallBesideThePeers() throws Exception {
-		BenchmarkOptions options = new BenchmarkOptions("--headline", "--only", "1-ms,2-ms", "--contestants",
+		BenchmarkOptions options = new BenchmarkOptions("--headline", "--only", "1-ms,once", "--contestants",
 				"app-ours,app-shedlock,app-spring", "--out", this.out.toString());
 		new Benchmarks(options, MOMENT, new PrintStream(this.console, true, StandardCharsets.UTF_8)).run();
 		assertThat(this.console.toString(StandardCharsets.UTF_8)).doesNotContain("failed")
-			.contains("| 64 threads, 1 ms |", "| 16 threads on one joined key, 2 ms |");
+			.contains("| 64 threads, 1 ms |", "| 64 threads, `onceFor`, 1 ms |");
 		assertThat(Files.readString(this.out.resolve("results.csv"))).contains(
 				"annotated-1-ms,\"@DistributedLock\",\"bytes/call\",1,",
 				"annotated-1-ms,\"ShedLock's @SchedulerLock\",", "annotated-1-ms,\"Spring Integration\",",
-				"annotated-2-ms,\"plain key\",");
+				"annotated-once,\"@DistributedLock\",");
 	}
 
 	@Test

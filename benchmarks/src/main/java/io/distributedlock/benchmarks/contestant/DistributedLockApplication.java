@@ -33,6 +33,11 @@ final class DistributedLockApplication implements LockedCalls {
 	}
 
 	@Override
+	public void callOnce(String key, Runnable body) {
+		this.orders.place(key, body);
+	}
+
+	@Override
 	public void close() {
 		Applications.closeObserved(this.application, "distributed.lock.hold");
 	}
@@ -48,6 +53,11 @@ final class DistributedLockApplication implements LockedCalls {
 
 		@DistributedLock(name = "order", key = "#orderId")
 		void pay(String orderId, Runnable body) {
+			body.run();
+		}
+
+		@DistributedLock(name = "cart", key = "#cartId", onceFor = "10s")
+		void place(String cartId, Runnable body) {
 			body.run();
 		}
 

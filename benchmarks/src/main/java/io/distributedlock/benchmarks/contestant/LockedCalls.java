@@ -25,6 +25,16 @@ public interface LockedCalls extends AutoCloseable {
 		call(day + "-" + room, body);
 	}
 
+	/**
+	 * Run code under a lock and, if the contestant can, refuse its duplicates afterwards.
+	 * @param key what to lock, never the same twice
+	 * @param body the code
+	 * @throws Exception if the lock could not be acquired or released
+	 */
+	default void callOnce(String key, Runnable body) throws Exception {
+		call(key, body);
+	}
+
 	@Override
 	void close();
 

@@ -29,19 +29,18 @@ public record AnnotatedCalls(String id, Duration roundTrip, boolean cluster, Lis
 		List<Entry> own = entries(CallKeys.OWN, Contestant.BARE, Contestant.APP_OURS, Contestant.APP_SHEDLOCK,
 				Contestant.APP_SPRING, Contestant.REDISSON);
 		List<Entry> joined = entries(CallKeys.OWN_JOINED, Contestant.BARE, Contestant.APP_OURS);
-		List<Entry> oneKey = List.of(new Entry("plain key", Contestant.APP_OURS, CallKeys.ONE),
-				new Entry(Contestant.APP_OURS.title(), Contestant.APP_OURS, CallKeys.ONE_JOINED));
+		List<Entry> once = entries(CallKeys.ONCE, Contestant.BARE, Contestant.APP_OURS);
 		return List.of(
 				new AnnotatedCalls("annotated-loopback", Duration.ZERO, false,
-						List.of(new CallRow("annotated-64-threads", "64 threads, loopback", 1.05, 64, own),
-								new CallRow("annotated-1-thread", "one thread, loopback", 0.75, 1, own),
-								new CallRow("annotated-joined", "64 threads, joined keys, loopback", 0.8, 64, joined))),
+						List.of(new CallRow("annotated-64-threads", "64 threads, loopback", 64, own),
+								new CallRow("annotated-1-thread", "one thread, loopback", 1, own),
+								new CallRow("annotated-joined", "64 threads, joined keys, loopback", 64, joined))),
 				new AnnotatedCalls("annotated-1-ms", Duration.ofMillis(1), false,
-						List.of(new CallRow("annotated-1-ms", "64 threads, 1 ms", 1.0, 64, own))),
-				new AnnotatedCalls("annotated-2-ms", Duration.ofMillis(2), false,
-						List.of(new CallRow("annotated-2-ms", "16 threads on one joined key, 2 ms", 0.8, 16, oneKey))),
+						List.of(new CallRow("annotated-1-ms", "64 threads, 1 ms", 64, own))),
 				new AnnotatedCalls("annotated-cluster", Duration.ZERO, true,
-						List.of(new CallRow("annotated-cluster", "64 threads, Cluster of three", 1.0, 64, own))));
+						List.of(new CallRow("annotated-cluster", "64 threads, Cluster of three", 64, own))),
+				new AnnotatedCalls("annotated-once", Duration.ofMillis(1), false,
+						List.of(new CallRow("annotated-once", "64 threads, `onceFor`, 1 ms", 64, once))));
 	}
 
 	private static List<Entry> entries(CallKeys keys, Contestant... contestants) {

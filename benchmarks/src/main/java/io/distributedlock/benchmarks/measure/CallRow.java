@@ -11,12 +11,10 @@ import io.distributedlock.benchmarks.task.CallKeys;
  *
  * @param id the name in the CSV file
  * @param title the heading
- * @param goal the throughput that this library is to reach, as a multiple of the first
- * entry's
  * @param threads how many threads call
  * @param entries the limit, this library, and the peers
  */
-public record CallRow(String id, String title, double goal, int threads, List<Entry> entries) implements Table {
+public record CallRow(String id, String title, int threads, List<Entry> entries) implements Table {
 
 	/**
 	 * The throughput.

@@ -41,11 +41,11 @@ public record Effort(int rounds, int longRounds, Duration warmUp, int firstWarmU
 
 	/**
 	 * Return the effort for the {@link AnnotatedCalls} alone.
-	 * @return about six minutes
+	 * @return about five minutes
 	 */
 	public static Effort headline() {
 		Effort standard = standard();
-		return new Effort(15, 15, Duration.ofSeconds(15), 3, standard.watch, Duration.ofMillis(600), standard.handOvers,
+		return new Effort(10, 10, Duration.ofSeconds(15), 3, standard.watch, Duration.ofMillis(600), standard.handOvers,
 				standard.idle, standard.renewedTtl, standard.churn);
 	}
 

@@ -23,6 +23,10 @@ import io.distributedlock.benchmarks.worker.Worker;
 /**
  * The turn of one contestant in one round. Begins with an empty Redis and new
  * connections.
+ * <p>
+ * Commands are counted by {@code INFO commandstats}, which includes the calls within
+ * scripts. A short {@code MONITOR} before the measurement tells which share comes from
+ * clients.
  */
 final class Trial {
 

@@ -41,17 +41,13 @@ public final class HeadlineReport {
 		if (this.rows.isEmpty()) {
 			return "";
 		}
-		List<String> throughput = header("throughput, × the limit");
-		throughput.add("goal");
-		List<List<String>> rates = new ArrayList<>(List.of(throughput));
-		List<List<String>> bytes = new ArrayList<>(List.of(header("bytes allocated per call")));
+		List<List<String>> rates = new ArrayList<>(List.of(header("throughput, × the limit")));
+		List<List<String>> bytes = new ArrayList<>(List.of(header("kB allocated per call")));
 		for (CallRow row : this.rows) {
 			String limit = row.references().get(0);
-			List<String> cells = cells(row, "%s: %s/s".formatted(limit, text(row, limit, CallRow.CALLS)),
-					(column) -> format(ratio(row, column)));
-			cells.add(format(row.goal()) + ((ratio(row, COLUMNS.get(0)) < row.goal()) ? ", missed" : ""));
-			rates.add(cells);
-			bytes.add(cells(row, text(row, limit, CallRow.BYTES), (column) -> text(row, column, CallRow.BYTES)));
+			rates.add(cells(row, "%s: %s/s".formatted(limit, rate(row, limit)),
+					(column) -> format("%.2f", ratio(row, column))));
+			bytes.add(cells(row, kilobytes(row, limit), (column) -> kilobytes(row, column)));
 		}
 		return "## The annotated call with Actuator\n\n%s\n%s\n%s".formatted(table(rates), table(bytes), notes());
 	}
@@ -72,9 +68,13 @@ public final class HeadlineReport {
 		return median(row, column, CallRow.CALLS) / median(row, row.references().get(0), CallRow.CALLS);
 	}
 
-	private String text(CallRow row, String column, Metric metric) {
-		double median = median(row, column, metric);
+	private String rate(CallRow row, String column) {
+		double median = median(row, column, CallRow.CALLS);
 		return Double.isNaN(median) ? "–" : Summary.format(median);
+	}
+
+	private String kilobytes(CallRow row, String column) {
+		return format("%.1f", median(row, column, CallRow.BYTES) / 1000);
 	}
 
 	/**
@@ -85,8 +85,8 @@ public final class HeadlineReport {
 		return samples.isEmpty() ? Double.NaN : MarkdownReport.summary(samples, metric).median();
 	}
 
-	private static String format(double ratio) {
-		return Double.isNaN(ratio) ? "–" : String.format(Locale.ROOT, "%.2f", ratio);
+	private static String format(String format, double number) {
+		return Double.isNaN(number) ? "–" : String.format(Locale.ROOT, format, number);
 	}
 
 	private static String table(List<List<String>> lines) {

@@ -17,13 +17,8 @@ public enum CallKeys {
 	OWN_JOINED,
 
 	/**
-	 * All threads lock {@code 20270105-7}, which has no former spelling.
+	 * Each call has a new key, and the method refuses duplicates with {@code onceFor}.
 	 */
-	ONE,
-
-	/**
-	 * All threads lock {@code 2027-01-05-7}, which has one.
-	 */
-	ONE_JOINED
+	ONCE
 
 }

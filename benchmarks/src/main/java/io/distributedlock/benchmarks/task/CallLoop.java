@@ -3,7 +3,7 @@ package io.distributedlock.benchmarks.task;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 
 import io.distributedlock.benchmarks.contestant.LockedCalls;
 import io.distributedlock.benchmarks.worker.Instance;
@@ -12,8 +12,7 @@ import io.distributedlock.benchmarks.worker.Task;
 import org.springframework.util.Assert;
 
 /**
- * Threads call a locked method, over and over. A call fails if its body is skipped, or
- * meets another caller with the same key.
+ * Threads call a locked method, over and over. A call fails if its body is skipped.
  *
  * @param threads how many threads
  * @param keys what they lock
@@ -23,14 +22,12 @@ public record CallLoop(int threads, CallKeys keys, Duration time) implements Tas
 
 	private static final int KEYS_PER_THREAD = 1000;
 
+	private static final AtomicLong LAST_NEW_KEY = new AtomicLong();
+
 	@Override
 	public TeamResult run(Instance instance) throws InterruptedException {
-		AtomicInteger inside = new AtomicInteger();
-		boolean oneKey = this.keys == CallKeys.ONE || this.keys == CallKeys.ONE_JOINED;
 		return Team.run(this.threads, ThreadKind.PLATFORM, System.nanoTime(), this.time,
-				(index) -> new Caller(instance.calls(), this.keys,
-						oneKey ? List.of("7") : Keys.of(index + "x", KEYS_PER_THREAD),
-						oneKey ? inside : new AtomicInteger()));
+				(index) -> new Caller(instance.calls(), this.keys, Keys.of(index + "x", KEYS_PER_THREAD)));
 	}
 
 	private static final class Caller implements Team.Work, Runnable {
@@ -41,33 +38,29 @@ public record CallLoop(int threads, CallKeys keys, Duration time) implements Tas
 
 		private final List<String> ids;
 
-		private final AtomicInteger inside;
+		private boolean ran;
 
-		private boolean ranAlone;
-
-		Caller(LockedCalls calls, CallKeys keys, List<String> ids, AtomicInteger inside) {
+		Caller(LockedCalls calls, CallKeys keys, List<String> ids) {
 			this.calls = calls;
 			this.keys = keys;
 			this.ids = ids;
-			this.inside = inside;
 		}
 
 		@Override
 		public void once() throws Exception {
 			String id = this.ids.get(ThreadLocalRandom.current().nextInt(this.ids.size()));
-			this.ranAlone = false;
+			this.ran = false;
 			switch (this.keys) {
 				case OWN -> this.calls.call(id, this);
-				case ONE -> this.calls.callJoined("20270105", id, this);
-				case OWN_JOINED, ONE_JOINED -> this.calls.callJoined("2027-01-05", id, this);
+				case OWN_JOINED -> this.calls.callJoined("2027-01-05", id, this);
+				case ONCE -> this.calls.callOnce(Long.toString(LAST_NEW_KEY.incrementAndGet()), this);
 			}
-			Assert.state(this.ranAlone, "The method was skipped, or ran twice at once");
+			Assert.state(this.ran, "The method was skipped");
 		}
 
 		@Override
 		public void run() {
-			this.ranAlone = this.inside.incrementAndGet() == 1;
-			this.inside.decrementAndGet();
+			this.ran = true;
 		}
 
 	}

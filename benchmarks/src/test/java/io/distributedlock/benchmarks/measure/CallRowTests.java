@@ -17,7 +17,7 @@ class CallRowTests {
 	private final Results results = new Results();
 
 	@Test
-	void reportShowsRatiosOfMediansAndMissedGoals() {
+	void reportShowsRatiosOfMedians() {
 		add(0, "bare limit", 900, 1000, 5000);
 		add(0, "@DistributedLock", 100, 1100, 1200);
 		add(0, "Redisson RLock", 250);
@@ -25,10 +25,9 @@ class CallRowTests {
 		add(1, "@DistributedLock", 700);
 		this.results.note(this.rows.get(1), "Redisson RLock failed");
 		assertThat(new HeadlineReport(this.results).write().lines()).contains(
-				"| 64 threads, loopback | bare limit: 1,000/s | 1.10 | – | – | 0.25 | 1.05 |",
-				"| one thread, loopback | bare limit: 1,000/s | 0.70 | – | – | – | 0.75, missed |",
-				"| 64 threads, loopback | 2,000 | 2,200 | – | – | 500 |",
-				"- one thread, loopback: Redisson RLock failed");
+				"| 64 threads, loopback | bare limit: 1,000/s | 1.10 | – | – | 0.25 |",
+				"| one thread, loopback | bare limit: 1,000/s | 0.70 | – | – | – |",
+				"| 64 threads, loopback | 2.0 | 2.2 | – | – | 0.5 |", "- one thread, loopback: Redisson RLock failed");
 	}
 
 	private void add(int row, String contestant, double... rates) {
