@@ -45,9 +45,9 @@ import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.Mockito.mock;
 
 /**
- * An instance that takes no locks stays within the budget that {@code docs/redis.md}
- * states. Each test waits for a period within the budget, as the pace needs time to
- * settle, and a busy machine may break a connection.
+ * An instance that takes no locks stays within the budget that
+ * {@code docs/contributing/protocol.md} states. Each test waits for a period within the
+ * budget, as the pace needs time to settle, and a busy machine may break a connection.
  */
 @Timeout(180)
 @Tag("full")
