@@ -167,9 +167,11 @@ class RedlockWaitersIntegrationTests {
 		List<LeaseRequest> waiters = Stream.of("a", "b", "c", "d").map(this::request).toList();
 		waiters.forEach((each) -> await()
 			.until(() -> await(this.store.acquire(each, true)) instanceof Busy busy && busy.queued()));
+		// A majority answers a request. If the last node read it after the deletion, it
+		// would not know that it has forgotten this instance
+		awaitWaitersOnAllNodes(4);
 		this.nodes.all().forEach((node) -> node.cli("DEL", "lock:{k}:waiters", "lock:hints:" + INSTANCE));
-		await().until(
-				() -> this.nodes.all().stream().allMatch((node) -> node.cli("ZCARD", "lock:{k}:waiters").equals(4L)));
+		awaitWaitersOnAllNodes(4);
 		await(this.store.release(holder));
 		waiters.forEach((each) -> {
 			await().until(() -> this.turns.contains(each.owner()));
@@ -314,6 +316,12 @@ class RedlockWaitersIntegrationTests {
 		return waiter;
 	}
 
+	private void awaitWaitersOnAllNodes(long count) {
+		await().until(() -> this.nodes.all()
+			.stream()
+			.allMatch((node) -> node.cli("ZCARD", "lock:{k}:waiters").equals(count)));
+	}
+
 	private LeaseRequest request(String name) {
 		return new LeaseRequest("k", INSTANCE + "#" + name, LONG);
 	}
@@ -345,6 +353,10 @@ class RedlockWaitersIntegrationTests {
 				.thenAccept((reply) -> {
 					if (reply instanceof Granted) {
 						RedlockWaitersIntegrationTests.this.turns.add(owner);
+					}
+					else if (reply instanceof Busy busy && busy.queued() && busy.remaining().toSeconds() == 0) {
+						// The store reports a hint that arrives during a request in this way
+						hinted(owner);
 					}
 				});
 		}
