@@ -28,9 +28,15 @@ public final class StoppableClock {
 	 * Create a template whose clocks stand still.
 	 */
 	public static LockTemplate suspendedTemplate(LockStore store, LockSettings settings) {
-		StoppableClock clock = new StoppableClock();
-		clock.suspend();
-		return new LockTemplate(store, settings, List.of(), clock.forEngine());
+		return new StoppableClock().suspendFor(store, settings);
+	}
+
+	/**
+	 * Stop both clocks, and create a template that uses them.
+	 */
+	public LockTemplate suspendFor(LockStore store, LockSettings settings) {
+		suspend();
+		return new LockTemplate(store, settings, List.of(), forEngine());
 	}
 
 	LockClock forEngine() {
@@ -76,7 +82,7 @@ public final class StoppableClock {
 	/**
 	 * Move both clocks while they are stopped.
 	 */
-	synchronized void step(Duration time) {
+	public synchronized void step(Duration time) {
 		this.suspendedAt += time.toNanos();
 		this.suspendedAtDay += time.toMillis();
 	}

@@ -11,6 +11,7 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.engine.StoppableClock;
 import io.distributedlock.memory.MemoryLockStore;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.awaitility.Awaitility;
@@ -39,14 +40,16 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
  */
 class CommitGuardTests {
 
-	private final LockTemplate locks = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
+	private final StoppableClock clock = new StoppableClock();
+
+	private final LockTemplate locks = this.clock.suspendFor(new MemoryLockStore(), LockSettings.defaults());
 
 	private final DataSourceTransactionManager transactionManager = new DataSourceTransactionManager(
 			new DriverManagerDataSource("jdbc:h2:mem:" + UUID.randomUUID() + ";DB_CLOSE_DELAY=-1"));
 
 	private final JdbcTemplate database = new JdbcTemplate(this.transactionManager.getDataSource());
 
-	private final LockSpec hard = LockSpec.of("hard").withTtl(Duration.ofMillis(100)).withRenew(false);
+	private final LockSpec hard = LockSpec.of("hard").withTtl(Duration.ofMinutes(1)).withRenew(false);
 
 	@BeforeEach
 	void setUp() {
@@ -90,7 +93,7 @@ class CommitGuardTests {
 		try (LockLease lease = this.locks.acquire(this.hard)) {
 			assertRolledBack(() -> transaction("payment").executeWithoutResult((status) -> {
 				write("a");
-				awaitLost(lease);
+				expire(lease);
 			}), "The transaction 'payment' was rolled back instead of committed. Lock 'hard' is not held any more");
 		}
 		assertThat(entries()).isEmpty();
@@ -99,7 +102,7 @@ class CommitGuardTests {
 	@Test
 	void transactionThatBeganAfterTheLockWasLostIsRolledBack() {
 		try (LockLease lease = this.locks.acquire(this.hard)) {
-			awaitLost(lease);
+			expire(lease);
 			assertRolledBack(() -> transaction().executeWithoutResult((status) -> write("a")),
 					"The transaction was rolled back instead of committed. ");
 		}
@@ -112,7 +115,7 @@ class CommitGuardTests {
 		assertRolledBack(() -> transaction().executeWithoutResult((status) -> {
 			leases.add(this.locks.acquire(this.hard));
 			write("a");
-			awaitLost(leases.get(0));
+			expire(leases.get(0));
 		}), "'hard'");
 		leases.forEach(LockLease::release);
 		assertThat(entries()).isEmpty();
@@ -120,10 +123,10 @@ class CommitGuardTests {
 
 	@Test
 	void oneLostLockOfSeveralIsEnough() {
-		try (LockLease outer = this.locks.acquire(LockSpec.of("outer"));
+		try (LockLease outer = this.locks.acquire(LockSpec.of("outer").withTtl(Duration.ofHours(1)));
 				LockLease lease = this.locks.acquire(this.hard);
-				LockLease inner = this.locks.acquire(LockSpec.of("inner"))) {
-			awaitLost(lease);
+				LockLease inner = this.locks.acquire(LockSpec.of("inner").withTtl(Duration.ofHours(1)))) {
+			expire(lease);
 			assertRolledBack(() -> transaction().executeWithoutResult((status) -> write("a")), "'hard'");
 			assertThat(outer.isHeld() && inner.isHeld()).isTrue();
 		}
@@ -138,7 +141,7 @@ class CommitGuardTests {
 				assertRolledBack(() -> transaction(TransactionDefinition.PROPAGATION_REQUIRES_NEW)
 					.executeWithoutResult((own) -> {
 						write("inner");
-						awaitLost(lease);
+						expire(lease);
 					}), "'hard'");
 			}
 		}), "'hard'");
@@ -147,13 +150,13 @@ class CommitGuardTests {
 
 	@Test
 	void newTransactionCommittedBeforeTheLossStays() {
-		try (LockLease lease = this.locks.acquire(this.hard.withTtl(Duration.ofMinutes(1)))) {
+		try (LockLease lease = this.locks.acquire(this.hard)) {
 			assertRolledBack(() -> transaction().executeWithoutResult((status) -> {
 				write("outer");
 				transaction(TransactionDefinition.PROPAGATION_REQUIRES_NEW)
 					.executeWithoutResult((own) -> write("inner"));
 				this.locks.forceRelease("hard").toCompletableFuture().join();
-				awaitLost(lease);
+				Awaitility.await().until(() -> !lease.isHeld());
 			}), "'hard'");
 		}
 		assertThat(entries()).containsExactly("inner");
@@ -168,7 +171,7 @@ class CommitGuardTests {
 					assertRolledBack(() -> transaction(TransactionDefinition.PROPAGATION_NESTED)
 						.executeWithoutResult((nested) -> {
 							write("nested");
-							awaitLost(lease);
+							expire(lease);
 						}), "'hard'");
 				}
 			}));
@@ -179,7 +182,7 @@ class CommitGuardTests {
 	void participatingTransactionIsGuardedWhereItIsCommitted() {
 		try (LockLease lease = this.locks.acquire(this.hard)) {
 			assertRolledBack(() -> transaction().executeWithoutResult((status) -> {
-				awaitLost(lease);
+				expire(lease);
 				transaction().executeWithoutResult((participating) -> write("a"));
 				assertThat(entries()).containsExactly("a");
 			}), "'hard'");
@@ -194,7 +197,7 @@ class CommitGuardTests {
 		try (LockLease lease = this.locks.acquire(this.hard)) {
 			assertRolledBack(() -> readOnly.executeWithoutResult((status) -> {
 				write("a");
-				awaitLost(lease);
+				expire(lease);
 			}), "'hard'");
 		}
 		assertThat(entries()).isEmpty();
@@ -214,7 +217,7 @@ class CommitGuardTests {
 
 					@Override
 					public void beforeCompletion() {
-						awaitLost(lease);
+						expire(lease);
 					}
 
 					@Override
@@ -235,7 +238,7 @@ class CommitGuardTests {
 		try (LockLease lease = this.locks.acquire(this.hard)) {
 			assertRolledBack(() -> transaction().executeWithoutResult((status) -> {
 				write("a");
-				awaitLost(lease);
+				expire(lease);
 			}), "'hard'");
 		}
 		assertThat(entries()).isEmpty();
@@ -245,7 +248,7 @@ class CommitGuardTests {
 	void exceptionOfTheBodyIsNotReplaced() {
 		try (LockLease lease = this.locks.acquire(this.hard)) {
 			assertThatIllegalStateException().isThrownBy(() -> transaction().executeWithoutResult((status) -> {
-				awaitLost(lease);
+				expire(lease);
 				throw new IllegalStateException("body");
 			})).withMessage("body");
 		}
@@ -256,7 +259,7 @@ class CommitGuardTests {
 		try (LockLease lease = this.locks.acquire(this.hard)) {
 			transaction().executeWithoutResult((status) -> {
 				write("a");
-				awaitLost(lease);
+				expire(lease);
 				status.setRollbackOnly();
 			});
 		}
@@ -266,7 +269,7 @@ class CommitGuardTests {
 	@Test
 	void lockLostByAnotherThreadDoesNotMatter() {
 		CompletableFuture<LockLease> other = CompletableFuture.supplyAsync(() -> this.locks.acquire(this.hard));
-		awaitLost(other.join());
+		expire(other.join());
 		transaction().executeWithoutResult((status) -> write("a"));
 		assertThat(entries()).containsExactly("a");
 		other.join().release();
@@ -275,7 +278,7 @@ class CommitGuardTests {
 	@Test
 	void releasedLockDoesNotMatter() {
 		LockLease lease = this.locks.acquire(this.hard);
-		awaitLost(lease);
+		expire(lease);
 		lease.release();
 		transaction().executeWithoutResult((status) -> write("a"));
 		assertThat(entries()).containsExactly("a");
@@ -331,8 +334,9 @@ class CommitGuardTests {
 		return this.database.queryForList("select text from entry order by text", String.class);
 	}
 
-	private static void awaitLost(LockLease lease) {
-		Awaitility.await().atMost(Duration.ofSeconds(2)).until(() -> !lease.isHeld());
+	private void expire(LockLease lease) {
+		this.clock.step(Duration.ofMinutes(1));
+		assertThat(lease.isHeld()).isFalse();
 	}
 
 	private static void assertRolledBack(ThrowingCallable transaction, String message) {
