@@ -15,6 +15,7 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -49,18 +50,21 @@ class ThreadBoundLeaseTests {
 	 */
 	@ParameterizedTest
 	@ValueSource(ints = { 1, 2, 5 })
+	@Tag("full")
 	void leasesReleasedOutOfOrderAreForgotten(int held) {
 		assertThatReleasedLeasesAreForgotten(held, LockLease::release);
 	}
 
 	@ParameterizedTest
 	@ValueSource(ints = { 1, 2, 5 })
+	@Tag("full")
 	void leasesReleasedByOtherThreadsAreForgotten(int held) {
 		assertThatReleasedLeasesAreForgotten(held, (lease) -> this.threads.submit(lease::release).get());
 	}
 
 	@ParameterizedTest
 	@ValueSource(ints = { 1, 2, 5 })
+	@Tag("full")
 	void leasesDetachedOutOfOrderAreForgotten(int held) {
 		assertThatReleasedLeasesAreForgotten(held, (lease) -> {
 			lease.detach();

@@ -19,6 +19,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Runs {@link Benchmarks} for a moment, with its own Redis and worker JVMs, so that they
  * keep working. What they measure means nothing here.
  */
+@Tag("full")
 class BenchmarksIntegrationTests {
 
 	private static final Effort MOMENT = new Effort(1, 1, Duration.ofMillis(50), 1, Duration.ofMillis(50),
@@ -46,7 +47,6 @@ class BenchmarksIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void measuresTheAnnotatedCallBesideThePeers() throws Exception {
 		BenchmarkOptions options = new BenchmarkOptions("--headline", "--only", "1-ms,once", "--contestants",
 				"app-ours,app-shedlock,app-spring", "--out", this.out.toString());
@@ -60,7 +60,6 @@ class BenchmarksIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void measuresAClusterAndAnOverloadARoundTripAway() throws Exception {
 		BenchmarkOptions options = new BenchmarkOptions("--only", "cluster,overload", "--contestants", "ours",
 				"--round-trip", "100", "--out", this.out.toString());

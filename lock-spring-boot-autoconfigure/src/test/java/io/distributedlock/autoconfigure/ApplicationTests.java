@@ -7,6 +7,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.boot3.Boot3;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -45,6 +46,7 @@ class ApplicationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void startsOnRedisThatIsDownWithoutTroublingBeanPostProcessors(CapturedOutput output) {
 		run("--spring.data.redis.url=redis://127.0.0.1:1").close();
 		assertThat(output).contains("The lock store is degraded: Not connected")
@@ -68,6 +70,7 @@ class ApplicationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void canBeProcessedAheadOfTime(@TempDir Path output) {
 		Settings settings = Settings.builder()
 			.sourceOutput(output.resolve("sources"))

@@ -19,6 +19,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.OnContention;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -73,6 +74,7 @@ class AsyncMethodTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockIsHeldUntilAPlainFutureIsDone() {
 		run((context) -> {
 			Future<String> result = context.service().futureOfAnother("1", context.end());

@@ -28,6 +28,7 @@ import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.store.StoreStatus;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -151,6 +152,7 @@ class LockLifecycleTests {
 	}
 
 	@Test
+	@Tag("full")
 	void startsWhileRedisIsDown(CapturedOutput output) {
 		this.contextRunner.run((context) -> {
 			assertThat(context).hasNotFailed();
@@ -165,6 +167,7 @@ class LockLifecycleTests {
 	}
 
 	@Test
+	@Tag("full")
 	void startsThoughRedisGivesNoAnswer() throws IOException {
 		try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
 			this.contextRunner

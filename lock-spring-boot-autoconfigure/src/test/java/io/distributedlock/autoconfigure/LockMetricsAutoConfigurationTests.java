@@ -18,6 +18,7 @@ import io.distributedlock.observation.LockObservations;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.micrometer.observation.ObservationRegistry;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -88,6 +89,7 @@ class LockMetricsAutoConfigurationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void numberOfMetersDoesNotDependOnTheNumberOfKeys() {
 		this.contextRunner.run((context) -> {
 			LockOperations locks = context.getBean(LockOperations.class);

@@ -23,6 +23,7 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.LockStore;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -84,6 +85,7 @@ class LockShutdownTests {
 	}
 
 	@Test
+	@Tag("full")
 	void plainThreadIsAwaitedAndItsLeaseRenewed() {
 		this.contextRunner.run((context) -> {
 			LockTemplate locks = context.getBean(LockTemplate.class);
@@ -103,6 +105,7 @@ class LockShutdownTests {
 
 	@Test
 	@ExtendWith(OutputCaptureExtension.class)
+	@Tag("full")
 	void lockThatOutlastsTheTimeoutIsLostButNotFree(CapturedOutput output) {
 		this.contextRunner.withPropertyValues("spring.lifecycle.timeout-per-shutdown-phase=50ms").run((context) -> {
 			LockLease lease = context.getBean(LockOperations.class).acquireAsync(SPEC).join();

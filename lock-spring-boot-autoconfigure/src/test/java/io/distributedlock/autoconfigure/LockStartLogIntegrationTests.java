@@ -6,6 +6,7 @@ import java.util.stream.Collectors;
 
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -48,6 +49,7 @@ class LockStartLogIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void checksARedisThatStartsLater(CapturedOutput output) {
 		this.redis.kill();
 		this.runner.run((context) -> {

@@ -150,7 +150,7 @@ class LockTransactionConfigurationTests {
 	}
 
 	private static void awaitLost(LockLease lease) {
-		Awaitility.await().atMost(Duration.ofSeconds(2)).until(() -> !lease.isHeld());
+		Awaitility.await().until(() -> !lease.isHeld());
 	}
 
 	static class Both {

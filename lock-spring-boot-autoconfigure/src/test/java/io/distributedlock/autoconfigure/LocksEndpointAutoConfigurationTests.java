@@ -18,6 +18,7 @@ import io.distributedlock.metrics.HotKeys;
 import io.distributedlock.metrics.LockStatistics;
 import io.distributedlock.testsupport.WholeKeys;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -105,6 +106,7 @@ class LocksEndpointAutoConfigurationTests {
 	@ParameterizedTest
 	@ValueSource(
 			strings = { "orders::42", "orders::1;v=2", "::a//b", "::a,b", ":: a", "::line\nbreak", "::%41", "null" })
+	@Tag("full")
 	void worksOverJmx(String key) {
 		overJmx("UNRESTRICTED", (server, name, locks) -> {
 			LockLease lease = locks.acquire(WholeKeys.spec(key));

@@ -3,6 +3,7 @@ package io.distributedlock.autoconfigure;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -14,6 +15,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests the advice for an application, or its test, that runs without its Redis.
  */
+@Tag("full")
 class MissingRedisTests {
 
 	@Test

@@ -8,6 +8,7 @@ import io.distributedlock.redis.RedisConnectionSettings;
 import io.distributedlock.redis.RedisLockStore;
 import io.distributedlock.redis.RedisLockTemplate;
 import io.distributedlock.testsupport.RedisServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -121,6 +122,7 @@ class RedisConnectionSelectorTests {
 	}
 
 	@Test
+	@Tag("full")
 	void withoutAPrimaryOneUsesTheConfiguredAddress() {
 		this.bootRunner.withBean("sessions", LettuceConnectionFactory.class, LETTUCE)
 			.withBean("cache", LettuceConnectionFactory.class, LETTUCE)
@@ -131,6 +133,7 @@ class RedisConnectionSelectorTests {
 	@ParameterizedTest
 	@ValueSource(strings = { "spring.application.name=shop", "spring.data.redis.repositories.enabled=false",
 			"spring.data.redis.timeout=2s", "spring.data.redis.password=secret" })
+	@Tag("full")
 	void withoutAPrimaryOneAndWithoutAddressExplainsHowToChoose(String property) {
 		this.withoutAddress.withPropertyValues(property)
 			.withBean("sessions", LettuceConnectionFactory.class, LETTUCE)
@@ -153,6 +156,7 @@ class RedisConnectionSelectorTests {
 	}
 
 	@Test
+	@Tag("full")
 	void besideAnotherClientWithoutAddressTellsToSetIt() {
 		this.withoutAddress.withPropertyValues("spring.data.redis.timeout=2s")
 			.withBean("redisson", RedisConnectionFactory.class, () -> mock(RedisConnectionFactory.class))

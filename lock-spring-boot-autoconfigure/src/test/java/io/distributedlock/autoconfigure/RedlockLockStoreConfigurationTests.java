@@ -12,6 +12,7 @@ import io.distributedlock.redis.redlock.RedlockSettings;
 import io.distributedlock.store.LockStore;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider.ImmediateRedisCredentialsProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -97,6 +98,7 @@ class RedlockLockStoreConfigurationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void nodesMayHaveUsersPasswordsAndTlsOfTheirOwn() {
 		this.contextRunner.withPropertyValues("distributed-lock.redlock.nodes[0]=redis://me:s%40fe@one/2",
 				"distributed-lock.redlock.nodes[1].uri=rediss://two:7000",

@@ -16,6 +16,7 @@ import io.distributedlock.ScheduledLock;
 import io.distributedlock.memory.TimedMemoryLocks;
 import io.distributedlock.store.LockStore;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -39,6 +40,7 @@ import static org.mockito.Mockito.mock;
  * instances whose clocks differ.
  */
 @Timeout(60)
+@Tag("full")
 class ScheduledLockTests {
 
 	private static final int TIMES = 20;

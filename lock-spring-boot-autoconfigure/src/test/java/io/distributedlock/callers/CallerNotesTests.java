@@ -11,10 +11,12 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+@Tag("full")
 class CallerNotesTests {
 
 	private final MemoryLockStore store = new MemoryLockStore();

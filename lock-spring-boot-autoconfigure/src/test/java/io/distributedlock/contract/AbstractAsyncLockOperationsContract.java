@@ -29,6 +29,7 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.testsupport.FencingOracle;
 import io.distributedlock.testsupport.Oracle;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.mockito.AdditionalAnswers;
 
@@ -114,6 +115,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void blockingWaiterGetsTheLockOfAnAsynchronousHolder() throws Exception {
 		for (LockTemplate holder : List.of(this.here, this.there)) {
 			LockLease held = get(holder.acquireAsync(this.spec));
@@ -145,6 +147,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void fairAsynchronousWaitersGetTheLockInOrderOfArrivalAcrossInstances() throws Exception {
 		prolongTurns();
 		makeReadyToQueue();
@@ -186,6 +189,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void asynchronousWaiterGivesUpWhenItsWaitTimeIsOver() throws Exception {
 		prolongTurns();
 		for (LockTemplate holder : List.of(this.here, this.there)) {
@@ -201,6 +205,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void cancelledWaiterLeavesNothingBehind() throws Exception {
 		prolongTurns();
 		for (LockTemplate holder : List.of(this.here, this.there)) {
@@ -215,6 +220,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void waiterCompletedByItsCallerLeavesNothingBehind() throws Exception {
 		prolongTurns();
 		LockLease held = this.there.acquire(this.spec);
@@ -230,6 +236,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void cancellationAtAnyMomentLeavesNothingBehind() {
 		for (int i = 0; i < 300; i++) {
 			CompletableFuture<LockLease> waiter = this.here.acquireAsync(patient());
@@ -244,6 +251,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void asynchronousLeaseIsRenewedAfterTheThreadThatAcquiredItHasEnded() throws Exception {
 		AtomicReference<LockLease> lease = new AtomicReference<>();
 		LockSpec brief = this.spec.withTtl(Duration.ofMillis(700));
@@ -257,6 +265,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void asynchronousLeaseWithoutRenewalIsLostWhenItsTimeIsOver() {
 		LockLease lease = get(this.here.acquireAsync(this.spec.withTtl(Duration.ofMillis(200)).withRenew(false)));
 		soon().atMost(Duration.ofSeconds(2)).until(() -> !lease.isHeld());
@@ -266,6 +275,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void detachedLeaseBelongsToNoThread() throws Exception {
 		LockSpec brief = this.spec.withTtl(Duration.ofMillis(600));
 		AtomicReference<LockLease> lease = new AtomicReference<>();
@@ -426,6 +436,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void asynchronousExecutionHoldsTheLockForAStageThatIsNoFuture() {
 		CompletableFuture<String> work = new CompletableFuture<>();
 		CompletionStage<String> stage = mock(AdditionalAnswers.delegatesTo(work));
@@ -489,6 +500,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
+	@Tag("full")
 	void holdersNeverOverlapAndTokensRiseDespiteTimeoutsAndCancellations() throws Exception {
 		Oracle oracle = new Oracle();
 		FencingOracle fencing = new FencingOracle();

@@ -31,6 +31,7 @@ import io.distributedlock.store.LockStore;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -137,6 +138,7 @@ public abstract class AbstractDeadlockContract {
 	}
 
 	@Test
+	@Tag("full")
 	void readerBehindAWriterWaitsForTheOtherReaders() throws Exception {
 		call(this.here, shared("a"), lock("b"));
 		call(this.there, lock("b"), shared("a"));
@@ -182,6 +184,7 @@ public abstract class AbstractDeadlockContract {
 	}
 
 	@Test
+	@Tag("full")
 	void otherInstanceKnowsHolderAndWaiters() throws Exception {
 		assertThat(this.there.inspect(lock("a"))).isEqualTo(new LockInfo(lock("a").key(), false, List.of(), List.of()));
 		LockLease blocker = this.there.acquire(lock("b"));

@@ -19,6 +19,7 @@ import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -142,6 +143,7 @@ public abstract class AbstractForeignContentContract {
 	}
 
 	@Test
+	@Tag("full")
 	void brokenLockDoesNotAffectOthersRequestedWithIt() {
 		write("HSET", "lock:{broken}", "a", "b");
 		write("SET", "lock:{broken2}:queue", "no list");

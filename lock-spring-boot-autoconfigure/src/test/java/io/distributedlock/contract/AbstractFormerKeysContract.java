@@ -19,6 +19,7 @@ import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -87,6 +88,7 @@ public abstract class AbstractFormerKeysContract extends AbstractTwoInstances {
 
 	@ParameterizedTest
 	@ValueSource(ints = { 0, 50 })
+	@Tag("full")
 	void callerThatGivesUpHoldsNothing(int waitMillis) {
 		try (LockLease old = this.there.acquire(this.former)) {
 			assertThat(this.here.tryAcquire(this.both.withWaitTime(Duration.ofMillis(waitMillis)))).isEmpty();

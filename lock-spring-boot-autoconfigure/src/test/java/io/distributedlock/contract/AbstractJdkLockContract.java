@@ -13,6 +13,7 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockMode;
 import io.distributedlock.engine.LockTemplate;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -138,6 +139,7 @@ abstract class AbstractJdkLockContract extends AbstractTwoInstances {
 	}
 
 	@Test
+	@Tag("full")
 	void tryLockWaitsOnlyForTheGivenTime() throws Exception {
 		Lock lock = this.here.asLock(this.spec.withWaitTime(Duration.ofSeconds(30)));
 		LockLease held = this.there.acquire(this.spec);

@@ -23,6 +23,7 @@ import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -105,6 +106,7 @@ public abstract class AbstractLibraryLocksContract extends AbstractLockRegistryC
 	}
 
 	@Test
+	@Tag("full")
 	void jobIsFreeAfterItsLongestTime() {
 		lock(Duration.ofMillis(50), Duration.ZERO);
 		awaitFree();
@@ -112,6 +114,7 @@ public abstract class AbstractLibraryLocksContract extends AbstractLockRegistryC
 	}
 
 	@Test
+	@Tag("full")
 	void shortJobIsLockedForItsShortestTime() {
 		long start = System.nanoTime();
 		lock(LONG, Duration.ofMillis(500)).unlock();
@@ -135,6 +138,7 @@ public abstract class AbstractLibraryLocksContract extends AbstractLockRegistryC
 	}
 
 	@Test
+	@Tag("full")
 	void extensionSetsANewShortestTime() {
 		long start = System.nanoTime();
 		lock(LONG, Duration.ZERO).extend(EXTENDED, Duration.ofMillis(500)).orElseThrow().unlock();
@@ -195,6 +199,7 @@ public abstract class AbstractLibraryLocksContract extends AbstractLockRegistryC
 	 * ShedLock's {@code KeepAliveLockProvider} extends the lock on a thread of its own.
 	 */
 	@Test
+	@Tag("full")
 	void lossThatAnotherThreadNoticesIsKnownUntilTheJobEnds() {
 		AtomicReference<SimpleLock> lock = new AtomicReference<>();
 		LockProvider keepAlive = (job) -> {

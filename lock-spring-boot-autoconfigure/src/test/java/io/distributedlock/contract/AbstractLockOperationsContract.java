@@ -37,6 +37,7 @@ import io.distributedlock.engine.StoppableClock;
 import io.distributedlock.testsupport.FencingOracle;
 import io.distributedlock.testsupport.Oracle;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -75,6 +76,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void acquisitionOfAHeldLockFailsAndNamesTheHolder() {
 		try (LockLease held = this.there.acquire(this.spec)) {
 			assertThat(this.here.tryAcquire(this.spec)).isEmpty();
@@ -93,6 +95,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void errorSaysSinceWhenTheLockIsHeldIfTheStoreKnows() throws Exception {
 		Instant before = Instant.now();
 		try (LockLease held = this.there.acquire(this.spec)) {
@@ -129,6 +132,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void waiterGetsTheLockSoonAfterItsRelease() throws Exception {
 		LockLease held = this.there.acquire(this.spec);
 		Future<LockLease> waiter = this.threads
@@ -143,6 +147,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void waiterGetsTheLockWhenTheLeaseOfACrashedHolderEnds() {
 		this.there.acquire(this.spec.withTtl(Duration.ofMillis(500)).withRenew(false));
 		long start = System.nanoTime();
@@ -152,6 +157,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void waiterGivesUpWhenItsWaitTimeIsOver() {
 		try (LockLease held = this.there.acquire(this.spec)) {
 			Duration waitTime = Duration.ofMillis(300);
@@ -163,6 +169,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void interruptedWaiterLeavesNothingBehindAndKeepsItsInterruptFlag() throws Exception {
 		prolongTurns();
 		LockLease held = this.there.acquire(this.spec);
@@ -273,6 +280,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsRenewedWhileItIsHeld() {
 		LockSpec brief = this.spec.withTtl(Duration.ofMillis(600));
 		LockLease lease = this.here.acquire(brief);
@@ -285,6 +293,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void leaseWithoutRenewalIsLostWhenItsTimeIsOver() {
 		LockLease lease = this.here.acquire(this.spec.withTtl(Duration.ofMillis(200)).withRenew(false));
 		soon().atMost(Duration.ofSeconds(2)).until(() -> !lease.isHeld());
@@ -300,6 +309,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void threadKnowsWhetherItHasLostAnyOfItsLocks() throws Exception {
 		this.here.ensureNoneLost();
 		LockLease outer = this.here.acquire(LockSpec.of(this.key + "-outer"));
@@ -344,6 +354,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsRenewedOnlyUntilItsLongestHoldIsOver() throws Exception {
 		Duration maxHold = Duration.ofMillis(1000);
 		AtomicReference<Duration> lostAfter = new AtomicReference<>();
@@ -364,6 +375,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsNeverLongerThanItsLongestHold() {
 		LockLease lease = this.here
 			.acquire(this.spec.withTtl(Duration.ofSeconds(10)).withMaxHold(Duration.ofMillis(400)));
@@ -374,6 +386,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void longestHoldHasADefault() throws Exception {
 		LockSettings settings = new LockSettings("capped", Duration.ofSeconds(10), Duration.ofSeconds(5), true,
 				Duration.ofMillis(400), ReleaseMode.SYNC, Duration.ofSeconds(1), Duration.ofSeconds(2), 32, null);
@@ -394,6 +407,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void extensionBeyondTheLongestHoldIsRefused() {
 		LockLease lease = this.here
 			.acquire(this.spec.withTtl(Duration.ofSeconds(1)).withMaxHold(Duration.ofSeconds(20)));
@@ -406,6 +420,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void lockIsKeptForItsShortestHoldWithoutBlockingItsHolder() throws Exception {
 		Duration minHold = Duration.ofMillis(1000);
 		long start = System.nanoTime();
@@ -423,6 +438,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void holderCanSetHowLongTheLockIsKept() {
 		long start = System.nanoTime();
 		LockLease lease = this.here.acquire(this.spec);
@@ -442,6 +458,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void shortestHoldMayExceedTheTimeToLive() {
 		Duration minHold = Duration.ofMillis(900);
 		long start = System.nanoTime();
@@ -453,6 +470,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void shortestHoldOutlivesTheInstance() {
 		Duration minHold = Duration.ofMillis(1200);
 		long start = System.nanoTime();
@@ -467,6 +485,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void shortestHoldEndsInTimeEvenIfItsInstanceHasStopped() throws Exception {
 		Duration minHold = Duration.ofMillis(1500);
 		LockSpec kept = this.spec.withTtl(Duration.ofMinutes(1)).withMinHold(minHold);
@@ -487,6 +506,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void releaseAfterTheShortestHoldFreesTheLockAtOnce() {
 		LockLease lease = this.here.acquire(this.spec.withMinHold(Duration.ofMillis(200)));
 		Awaitility.await().pollDelay(Duration.ofMillis(220)).until(lease::isHeld);
@@ -495,6 +515,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void shortestHoldAppliesToWaitersOfTheSameInstanceToo() throws Exception {
 		LockSpec kept = this.spec.withMinHold(Duration.ofMillis(600)).withWaitTime(Duration.ofSeconds(5));
 		long start = System.nanoTime();
@@ -583,6 +604,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void severalLocksShareOneWaitTime() throws Exception {
 		LockSettings patient = new LockSettings("patient", Duration.ofSeconds(10), Duration.ofMillis(1200), true,
 				ReleaseMode.SYNC, Duration.ofSeconds(1), Duration.ofSeconds(2), 32);
@@ -612,6 +634,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void threadsWithTheSameLocksInDifferentOrderDoNotDeadlock() throws Exception {
 		List<LockSpec> ab = several("a", "b").stream()
 			.map((each) -> each.withWaitTime(Duration.ofSeconds(30)))
@@ -640,6 +663,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void interruptWhileAcquiringSeveralLocksLeavesNothingBehind() throws Exception {
 		List<LockSpec> specs = several("a", "b", "c", "d");
 		List<LockSpec> patient = specs.stream().map((each) -> each.withWaitTime(Duration.ofSeconds(10))).toList();
@@ -713,6 +737,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void extensionProlongsTheLeaseAndNeverShortensIt() {
 		LockLease lease = this.here.acquire(this.spec.withTtl(Duration.ofSeconds(1)).withRenew(false));
 		assertThat(lease.extend(Duration.ofSeconds(30))).isTrue();
@@ -725,6 +750,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void extensionOfALostLeaseDoesNotTouchTheNextHolder() {
 		LockLease lease = this.here.acquire(this.spec.withTtl(Duration.ofMillis(200)).withRenew(false));
 		soon().atMost(Duration.ofSeconds(2)).until(() -> !lease.isHeld());
@@ -772,6 +798,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void pendingReleasesReachTheStoreWhenTheTemplateStops() throws Exception {
 		LockTemplate stopping = new LockTemplate(createStore(), settings("stopping", ReleaseMode.ASYNC));
 		List<LockSpec> specs = IntStream.range(0, 200).mapToObj((i) -> this.spec.withKey(this.key + "-" + i)).toList();
@@ -795,6 +822,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void stopEndsWaits() throws Exception {
 		LockLease held = this.there.acquire(this.spec);
 		Future<?> waiter = this.threads.submit(() -> this.here.acquire(this.spec.withWaitTime(Duration.ofSeconds(20))));
@@ -808,6 +836,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void releaseHandsTheLockToAWaiterOfAnotherInstanceAtOnce() throws Exception {
 		makeReadyToQueue();
 		LockSpec patient = this.spec.withTtl(Duration.ofSeconds(60)).withWaitTime(Duration.ofSeconds(20));
@@ -824,6 +853,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void answersAfterTheGrantDoNotEndTheLease() throws Exception {
 		LockSpec patient = this.spec.withWaitTime(Duration.ofSeconds(20));
 		whileAllWaitersAskAgainAndAgain(() -> {
@@ -839,6 +869,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void answersAfterTheGrantDoNotFreeAKeptLock() throws Exception {
 		LockSpec patient = this.spec.withWaitTime(Duration.ofSeconds(20));
 		LockSpec kept = patient.withMinHold(Duration.ofMillis(400));
@@ -948,6 +979,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void fairLockIsGivenInOrderOfArrivalAcrossInstances() throws Exception {
 		prolongTurns();
 		makeReadyToQueue();
@@ -974,6 +1006,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void waiterThatGaveUpDoesNotKeepTheLock() throws Exception {
 		prolongTurns();
 		makeReadyToQueue();
@@ -987,6 +1020,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void waiterGetsTheLockAfterAThreadOfItsInstanceHasLostIt() throws Exception {
 		LockSpec hard = this.spec.withTtl(Duration.ofMillis(300)).withRenew(false);
 		LockLease lost = this.here.acquire(hard);
@@ -999,6 +1033,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void holdersNeverOverlapAndTokensRiseDespiteTimeoutsAndInterrupts() throws Exception {
 		Oracle oracle = new Oracle();
 		FencingOracle fencing = new FencingOracle();
@@ -1103,6 +1138,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void lockReleasedByForceIsLostSoonAndNotResurrected() throws Exception {
 		LockLease lease = this.here.acquire(this.spec);
 		forceRelease();
@@ -1117,6 +1153,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void longTermHolderIsToldOfAForcedReleaseAtOnce() throws Exception {
 		LockLease lease = this.here.acquire(this.spec);
 		assertBusyFor(Duration.ofMillis(1200));
@@ -1128,6 +1165,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void waiterOfAnotherInstanceGetsTheLockAfterAForcedRelease() throws Exception {
 		LockLease lease = this.there.acquire(this.spec);
 		Future<LockLease> waiter = this.threads
@@ -1142,6 +1180,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void waiterOfTheSameInstanceGetsTheLockAfterAForcedRelease() throws Exception {
 		LockLease lease = this.here.acquire(this.spec);
 		Future<LockLease> waiter = this.threads

@@ -12,6 +12,7 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.integration.DistributedLockRegistry;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.context.ApplicationEventPublisher;
@@ -105,6 +106,7 @@ abstract class AbstractLockRegistryContract extends AbstractJdkLockContract {
 	}
 
 	@Test
+	@Tag("full")
 	void unlockFailsAfterALockWithoutRenewalHasEnded() throws Exception {
 		DistributedLock lock = new DistributedLockRegistry(this.here, this.spec.withRenew(false)).obtain("42");
 		assertThat(lock.tryLock(Duration.ZERO, Duration.ofMillis(100))).isTrue();
@@ -177,6 +179,7 @@ abstract class AbstractLockRegistryContract extends AbstractJdkLockContract {
 	}
 
 	@Test
+	@Tag("full")
 	void anotherLeaderIsElectedWhenOneStopsOrLosesItsLock() {
 		LockRegistryLeaderInitiator first = candidate(this.registry);
 		LockRegistryLeaderInitiator second = candidate(this.registryThere);

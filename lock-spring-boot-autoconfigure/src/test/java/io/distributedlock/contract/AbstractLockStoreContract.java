@@ -19,6 +19,7 @@ import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -49,6 +50,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void busyReplySaysHowLongTheLockHasBeenHeldIfTheStoreKnows() {
 		acquire("a", LONG);
 		Awaitility.await().pollDelay(Duration.ofMillis(100)).until(() -> true);
@@ -70,6 +72,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void jobRecordIsWrittenByTheHolderOnlyAndOutlivesTheLock() {
 		JobRecordStore records = this.store.jobRecords();
 		assertThat(await(records.write(this.key, "a", 1, "free", LONG))).isFalse();
@@ -112,6 +115,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void ownerGetsHigherTokensAfterItsLeaseHasEnded() {
 		long token = granted(acquire("a", SHORT));
 		awaitFree();
@@ -143,6 +147,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void lateReleaseDoesNotTouchTheNextHolder() {
 		acquire("a", SHORT);
 		awaitFree();
@@ -155,6 +160,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void lockIsFreeWhenItsTimeToLiveIsOver() {
 		acquire("a", SHORT);
 		Awaitility.await()
@@ -188,6 +194,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void renewalDoesNotResurrectAnEndedLease() {
 		acquire("a", SHORT);
 		awaitFree();
@@ -196,6 +203,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void keptLockEndsByItself() {
 		acquire("a", LONG);
 		assertThat(keep("a", Duration.ofMillis(300))).isTrue();
@@ -254,6 +262,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void fencingTokenRisesAfterALeaseHasEnded() {
 		long first = granted(acquire("a", SHORT));
 		awaitFree();
@@ -363,6 +372,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void newcomerDoesNotOvertakeAWaiterAfterALeaseHasEnded() {
 		acquire("a", LONG);
 		enqueue("b");
@@ -374,6 +384,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
+	@Tag("full")
 	void firstWaiterGetsTheLockAfterALeaseHasEnded() {
 		acquire("a", LONG);
 		enqueue("b");

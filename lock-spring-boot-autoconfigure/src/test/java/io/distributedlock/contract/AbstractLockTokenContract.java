@@ -28,6 +28,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -116,6 +117,7 @@ public abstract class AbstractLockTokenContract {
 	}
 
 	@Test
+	@Tag("full")
 	void expiredTokenNeitherTakesTheLockNorAffectsALaterHolder() {
 		LockToken token = token(Duration.ofMillis(1500));
 		soon().until(() -> state(this.spec).holder() == null);
@@ -185,6 +187,7 @@ public abstract class AbstractLockTokenContract {
 	}
 
 	@Test
+	@Tag("full")
 	void tokenExpiresOnlyAfterTheCodeThatRunsUnderIt() {
 		Duration time = Duration.ofMillis(2500);
 		this.there.execute(this.spec, token(time), (use) -> {
@@ -196,6 +199,7 @@ public abstract class AbstractLockTokenContract {
 	}
 
 	@Test
+	@Tag("full")
 	void tokenCanBeUsedAgainAfterAnInstanceHasDiedUnderIt() throws Exception {
 		LockToken token = token(LONG);
 		LockSpec brief = this.spec.withTtl(Duration.ofSeconds(2));
@@ -264,6 +268,7 @@ public abstract class AbstractLockTokenContract {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseThatTheStoreHasLostBecomesNoToken() {
 		try (LockLease lease = this.here.acquire(this.spec)) {
 			this.there.store()

@@ -15,6 +15,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.interceptor.LockAdvisor;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -112,6 +113,7 @@ public abstract class AbstractOnceContract extends AbstractTwoInstances {
 	}
 
 	@Test
+	@Tag("full")
 	void refusalsDoNotProlongTheTime() {
 		long start = System.nanoTime();
 		this.first.remind(this.key);
@@ -139,6 +141,7 @@ public abstract class AbstractOnceContract extends AbstractTwoInstances {
 	}
 
 	@Test
+	@Tag("full")
 	void throttleOpensAfterItsPeriodDespiteRefusals() {
 		Duration period = Duration.ofMillis(300);
 		long start = System.nanoTime();

@@ -22,6 +22,7 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.store.LockState;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -65,6 +66,7 @@ public abstract class AbstractSharedLockOperationsContract extends AbstractTwoIn
 	}
 
 	@Test
+	@Tag("full")
 	void waitingReadersEnterTogetherAfterTheWriter() throws Exception {
 		makeReadyToQueue();
 		LockLease writer = this.here.acquire(this.spec);
@@ -150,6 +152,7 @@ public abstract class AbstractSharedLockOperationsContract extends AbstractTwoIn
 	}
 
 	@Test
+	@Tag("full")
 	void callersThatArriveTooFastAreGrantedOrRefusedAndLeaveNothingBehind() throws Exception {
 		makeReadyToQueue();
 		List<LockSpec> kinds = List.of(this.spec, this.spec.withFair(true),
@@ -210,6 +213,7 @@ public abstract class AbstractSharedLockOperationsContract extends AbstractTwoIn
 	}
 
 	@Test
+	@Tag("full")
 	void sharedLockInsideAnExclusiveOneCostsNoCommand() {
 		try (LockLease outer = this.here.acquire(this.spec)) {
 			long commands = this.counted.acquisitions();

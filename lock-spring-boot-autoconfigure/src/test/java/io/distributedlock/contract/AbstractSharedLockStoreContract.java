@@ -11,6 +11,7 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -119,6 +120,7 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 	}
 
 	@Test
+	@Tag("full")
 	void deadHolderFreesItsPlaceAfterItsOwnTime() {
 		assumeThat(limitsPermits()).isTrue();
 		acquire("a~2");
@@ -133,6 +135,7 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 	}
 
 	@Test
+	@Tag("full")
 	void lockLastsAsLongAsTheLastOfItsLeasesAndNoLonger() {
 		acquire("short~", SHORT);
 		acquire("long~");
@@ -152,6 +155,7 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 	}
 
 	@Test
+	@Tag("full")
 	void eachHolderRenewsItsOwnLease() {
 		acquire("a~", SHORT);
 		acquire("b~", SHORT);
@@ -165,6 +169,7 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 	}
 
 	@Test
+	@Tag("full")
 	void placeThatIsKeptEndsByItself() {
 		assumeThat(limitsPermits()).isTrue();
 		acquire("a~2");
@@ -239,6 +244,7 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 	}
 
 	@Test
+	@Tag("full")
 	void deadWriterDoesNotKeepReadersOut() throws Exception {
 		acquire("r1~");
 		enqueue("w");

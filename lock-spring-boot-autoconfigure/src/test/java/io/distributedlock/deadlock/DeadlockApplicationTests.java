@@ -26,6 +26,7 @@ import io.distributedlock.metrics.LockStatistics;
 import io.distributedlock.store.LeaseRequest;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -129,6 +130,7 @@ class DeadlockApplicationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leasesThatEndInTimeCauseNoVictim() {
 		this.runner.run((context) -> {
 			LockOperations locks = context.getBean(LockOperations.class);
@@ -141,6 +143,7 @@ class DeadlockApplicationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "switched off", "detached", "taken over" })
+	@Tag("full")
 	void waitsTimeOutWithoutAVictim(String reason) {
 		this.runner.withPropertyValues("distributed-lock.deadlock-detection=" + !reason.equals("switched off"))
 			.run((context) -> {

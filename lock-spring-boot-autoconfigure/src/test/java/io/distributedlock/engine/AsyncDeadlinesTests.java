@@ -9,6 +9,7 @@ import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.internal.LockTimer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -32,6 +33,7 @@ class AsyncDeadlinesTests {
 	}
 
 	@Test
+	@Tag("full")
 	void actionsRunInOrderAndNotBeforeTheirTime() {
 		long start = System.nanoTime();
 		this.timer.schedule(() -> {

@@ -19,6 +19,7 @@ import io.distributedlock.engine.ControlledStore.Fate;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import reactor.core.publisher.Mono;
@@ -50,6 +51,7 @@ class AsyncLockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waitEndsInTimeWithoutBlockingTheCallerWhenTheStoreDoesNotAnswer() {
 		this.template.start();
 		this.store.acquire = Fate.DELAY_REPLY;
@@ -123,6 +125,7 @@ class AsyncLockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void acquisitionCancelledBeforeTheEngineStartsNeverReachesTheStore() {
 		CompletableFuture<Void> ready = new CompletableFuture<>();
 		this.store.started = ready;
@@ -145,6 +148,7 @@ class AsyncLockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void unansweredReleaseTimesOutAndIsRepeatedInTheBackground() {
 		this.template.start();
 		LockLease lease = this.template.acquireAsync(this.spec).join();
@@ -184,6 +188,7 @@ class AsyncLockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void stopEndsUnansweredReleases() {
 		this.template.start();
 		LockLease lease = this.template.acquireAsync(this.spec).join();
@@ -194,6 +199,7 @@ class AsyncLockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void stopWaitsForAsynchronousReleases() throws Exception {
 		LockTemplate async = new LockTemplate(this.store, new LockSettings("test", Duration.ofSeconds(10),
 				Duration.ofSeconds(5), true, ReleaseMode.ASYNC, Duration.ofMillis(30), Duration.ofSeconds(10), 32));

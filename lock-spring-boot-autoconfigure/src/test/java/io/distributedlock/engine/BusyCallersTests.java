@@ -7,6 +7,7 @@ import java.util.concurrent.Semaphore;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.memory.MemoryLockStore;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -15,6 +16,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests for many asynchronous callers whose wait ends without the lock.
  */
+@Tag("full")
 class BusyCallersTests {
 
 	@Test

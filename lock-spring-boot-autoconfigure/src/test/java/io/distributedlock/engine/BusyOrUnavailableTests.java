@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -16,6 +17,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests that a busy lock on a healthy store is never reported as a failure of the store.
  */
+@Tag("full")
 class BusyOrUnavailableTests {
 
 	private final ControlledStore store = new ControlledStore();

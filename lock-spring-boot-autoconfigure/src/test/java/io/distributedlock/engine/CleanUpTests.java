@@ -25,6 +25,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -341,6 +342,7 @@ class CleanUpTests {
 	}
 
 	@Test
+	@Tag("full")
 	void stopWaitsForARequestThatItsReleaseHasOvertaken() {
 		this.store.acquire = Fate.DELAY_REQUEST;
 		this.template.acquireAsync(SPEC);
@@ -348,6 +350,7 @@ class CleanUpTests {
 	}
 
 	@Test
+	@Tag("full")
 	void stopWaitsForARecheckThatItsReleasesHaveOvertaken() {
 		for (LockSpec spec : List.of(SPEC, SPEC.withKey("other"))) {
 			this.store.locks.acquire(new LeaseRequest(spec.key(), OTHER.owner(), LONG), false);

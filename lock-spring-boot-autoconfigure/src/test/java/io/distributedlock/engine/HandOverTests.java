@@ -25,6 +25,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -73,6 +74,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lostGrantIsNoticedWhenTheWaiterAsksAgain() throws Exception {
 		Future<LockLease> waiter = waitBehindAnother();
 		this.store.message = Fate.LOSE_REQUEST;
@@ -107,6 +109,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void messageAloneDoesNotLetAWaiterIn() throws Exception {
 		Future<LockLease> waiter = waitBehindAnother();
 		this.store.engine.hinted(owner());
@@ -136,6 +139,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockKeptForAWaiterIsFreedIfTheWaiterHasGivenUp() {
 		this.store.locks.acquire(OTHER, false);
 		this.store.message = Fate.DELAY_REPLY;
@@ -151,6 +155,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void messageMayOvertakeTheAnswer() throws Exception {
 		this.store.locks.acquire(OTHER, false);
 		this.store.acquire = Fate.DELAY_REPLY;
@@ -176,6 +181,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waiterLeavesTheQueueEvenIfTheStoreSaidThatItIsNotQueued() throws Exception {
 		this.store.locks.acquire(OTHER, false);
 		Future<LockLease> waiter = this.threads
@@ -299,6 +305,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void forgedMessagesOnlyCauseQuestions() throws Exception {
 		LockLease held = this.template.acquire(this.spec);
 		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(this.spec.withFair(true)));
@@ -332,6 +339,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockReleasedByForceBeforeItsGrantArrivesIsNotEntered() throws Exception {
 		this.store.acquire = Fate.DELAY_REPLY;
 		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(this.spec));
@@ -418,6 +426,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void fairWaiterDoesNotInheritThePlaceOfAnotherThatGaveUp() throws Exception {
 		LockSpec fair = this.spec.withFair(true).withTtl(Duration.ofSeconds(60));
 		this.store.locks.acquire(OTHER, false);
@@ -434,6 +443,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void manyWaitersThatGiveUpTogetherNeedFewCommands() throws Exception {
 		this.store.locks.acquire(OTHER, false);
 		LockSpec fair = this.spec.withFair(true).withTtl(Duration.ofSeconds(60)).withWaitTime(Duration.ofSeconds(1));
@@ -451,6 +461,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waiterPollsForALockThatAnotherProgramReleasesWithoutAMessage() throws Exception {
 		LeaseRequest foreign = new LeaseRequest("k", "0b9a3f6e-1c1f-4b8e-9a55-6f6f3c1d2e3f", Duration.ofSeconds(60));
 		this.store.message = Fate.LOSE_REQUEST;
@@ -463,6 +474,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waiterAsksOnceMoreBeforeItGivesUp() throws Exception {
 		this.store.message = Fate.LOSE_REQUEST;
 		this.store.locks.acquire(OTHER, false);
@@ -498,6 +510,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseWithoutRenewalIsPassedOnOnlyWhileNearlyAllOfItIsLeft() throws Exception {
 		LockSpec hard = this.spec.withRenew(false);
 		LockLease held = this.template.acquire(hard);
@@ -536,6 +549,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void callWithATinyWaitTimeNeedsNoAnswerIfItsInstanceHoldsTheLock() throws Exception {
 		LockLease held = this.template.acquire(this.spec);
 		long start = System.nanoTime();
@@ -549,6 +563,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void overdueWaiterEndsWhenAnotherThreadGetsTheLock() throws Exception {
 		LockTemplate patient = new LockTemplate(this.store, LockSettings.defaults());
 		this.store.acquire = Fate.DELAY_REPLY;
@@ -564,6 +579,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void errorNamesTheHolderEvenIfItIsInTheSameInstance() throws Exception {
 		LockLease held = this.template.acquire(this.spec);
 		this.threads
@@ -575,6 +591,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waitersOfOneJvmAskTheStoreOnlyOncePerInterval() {
 		this.store.locks.acquire(OTHER, false);
 		for (int i = 0; i < 100; i++) {
@@ -587,6 +604,7 @@ class HandOverTests {
 	}
 
 	@Test
+	@Tag("full")
 	void storeWithoutQueuesIsPolledWithGrowingDelays() throws Exception {
 		this.store.queues = false;
 		Future<LockLease> waiter = waitBehindAnother();

@@ -12,6 +12,7 @@ import io.distributedlock.engine.ControlledStore.Fate;
 import io.distributedlock.store.LeaseRequest;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -23,6 +24,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 @Timeout(30)
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
 class LeaseWatchTests {
 
 	private final ControlledStore store = new ControlledStore();

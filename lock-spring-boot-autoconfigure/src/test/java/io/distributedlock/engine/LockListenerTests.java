@@ -20,6 +20,7 @@ import io.distributedlock.store.LeaseRequest;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -157,6 +158,7 @@ class LockListenerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void contentionWithOtherInstancesIsReportedOnceWhenItIsFound() throws Exception {
 		LeaseRequest other = new LeaseRequest("k", "other@host/1:random#1", Duration.ofMinutes(1));
 		this.store.locks.acquire(other, false);
@@ -207,6 +209,7 @@ class LockListenerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void renewalsAndTheirFailuresAreReported() {
 		try (LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofMillis(600)))) {
 			await().until(() -> this.listener.lines().contains("k renewed"));
@@ -221,6 +224,7 @@ class LockListenerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lossIsReportedOnceWhenItHappens() {
 		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofMillis(150)).withRenew(false));
 		await().untilAsserted(
@@ -265,6 +269,7 @@ class LockListenerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void storeStartsToListenWhenALockIsHeldForLong() {
 		for (int i = 0; i < 30; i++) {
 			this.template.acquire(SPEC).close();
@@ -276,6 +281,7 @@ class LockListenerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void unconfirmedReleaseIsReported() {
 		LockLease lease = this.template.acquire(SPEC);
 		this.store.release = Fate.DELAY_REPLY;
@@ -295,6 +301,7 @@ class LockListenerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void outageIsReportedOnceAndItsEndIsFoundWithoutACaller() {
 		this.store.acquire = Fate.LOSE_REQUEST;
 		for (int i = 0; i < 5; i++) {
@@ -310,6 +317,7 @@ class LockListenerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void storeThatGivesNoAnswerIsDegraded() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
@@ -325,6 +333,7 @@ class LockListenerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void throwingListenerDoesNoHarmAndIsLoggedOnce(CapturedOutput output) throws Exception {
 		this.listener.fail();
 		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofMillis(750)));

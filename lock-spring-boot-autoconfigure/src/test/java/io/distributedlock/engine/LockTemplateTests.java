@@ -39,6 +39,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -88,6 +89,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waitEndsInTimeWhenTheStoreDoesNotAnswer() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		for (Duration waitTime : List.of(Duration.ZERO, Duration.ofMillis(200))) {
@@ -107,6 +109,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waiterUsesAnAnswerThatArrivesWhileItGivesUp() {
 		LockTemplate patient = new LockTemplate(this.store, new LockSettings("patient", Duration.ofSeconds(10),
 				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(5), Duration.ofMillis(300), 32));
@@ -131,6 +134,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waiterDoesNotFailBecauseOfTheUnansweredQuestionOfACancelledOne() throws Exception {
 		LockTemplate patient = new LockTemplate(this.store, new LockSettings("patient", Duration.ofSeconds(10),
 				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(5), Duration.ofMillis(300), 32));
@@ -165,6 +169,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void callWithoutWaitTimeSurvivesAnOutageShorterThanTheResponseTimeout(CapturedOutput output) throws Exception {
 		LockTemplate patient = new LockTemplate(this.store, new LockSettings("patient", Duration.ofSeconds(10),
 				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(30), Duration.ofMillis(300), 32));
@@ -185,6 +190,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void callWithoutWaitTimeFailsAtOnceWhenTheStoreIsKnownToBeDown() {
 		LockTemplate patient = new LockTemplate(this.store, new LockSettings("patient", Duration.ofSeconds(10),
 				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(2), Duration.ofMillis(300), 32));
@@ -233,6 +239,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void acquisitionLeavesNothingBehindIfAllRepliesAreLost() {
 		this.store.acquire = Fate.LOSE_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
@@ -252,6 +259,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void answerThatTookLongerThanTheTtlIsNotTrusted() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		Future<LockLease> waiter = this.threads.submit(() -> this.template
@@ -276,6 +284,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void failedReleaseStopsRenewal() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(300)));
 		this.store.release = Fate.LOSE_REQUEST;
@@ -286,6 +295,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void releaseWaitsForAnAnswerNoLongerThanItsTimeout() {
 		LockLease lease = this.template.acquire(this.spec);
 		this.store.release = Fate.DELAY_REPLY;
@@ -307,6 +317,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void failedRenewalIsRepeatedWithinTheLease() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(1000)));
 		this.store.renew = Fate.LOSE_REQUEST;
@@ -317,6 +328,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsRenewedAgainIfTheStoreDoesNotKnowItsHolder() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(1000)));
 		this.store.unsureOfRenewal = true;
@@ -372,6 +384,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsLostBeforeItEndsInTheStoreEvenWithoutAnyReply(CapturedOutput output) {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(4)));
 		this.store.renew = Fate.DELAY_REPLY;
@@ -387,6 +400,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsLostAtTheNextRenewalIfAnotherOwnerHasTheLock() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(3)));
 		this.store.locks.release(new LeaseRequest("k", this.store.holder("k"), Duration.ofSeconds(3)));
@@ -399,6 +413,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void logNamesTheLongestHoldWhenItEndsALease(CapturedOutput output) {
 		LockLease lease = this.template
 			.acquire(this.spec.withTtl(Duration.ofMillis(600)).withMaxHold(Duration.ofMillis(800)));
@@ -410,6 +425,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lastRenewalIsRepeatedIfItFails() {
 		this.store.renew = Fate.LOSE_REQUEST;
 		long start = System.nanoTime();
@@ -422,6 +438,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void keptLockEndsInTheStoreWithoutACommand() {
 		LockSpec kept = this.spec.withTtl(Duration.ofMillis(200)).withMinHold(Duration.ofMillis(500));
 		assertThat(this.template.acquire(kept).release()).isEqualTo(ReleaseOutcome.KEPT);
@@ -433,6 +450,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void threadThatLosesItsLeaseIsInterruptedUntilTheRelease() throws Exception {
 		LockSpec interrupting = this.hard.withOnLost(OnLost.INTERRUPT);
 		this.threads.submit(() -> {
@@ -447,6 +465,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void maxHoldOfOnePermitInterruptsItsHolderOnly() throws Exception {
 		LockSpec two = LockSpec.of("k").withPermits(2);
 		this.threads.submit(() -> {
@@ -463,6 +482,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void threadIsInterruptedWithinANestedHoldThatAsksForIt() throws Exception {
 		this.threads.submit(() -> {
 			LockLease outer = this.template.acquire(this.hard);
@@ -475,6 +495,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void threadIsInterruptedNeitherByDefaultNorAfterANestedHoldThatAskedForIt() throws Exception {
 		this.threads.submit(() -> {
 			LockLease outer = this.template.acquire(this.spec);
@@ -487,6 +508,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void threadIsNeverInterruptedAfterTheRelease() throws Exception {
 		List<Future<?>> workers = new ArrayList<>();
 		for (int i = 0; i < 16; i++) {
@@ -642,6 +664,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void callbackRunsOnceWhenTheLeaseIsLost() {
 		LockLease lease = this.template.acquire(this.hard);
 		Queue<LockLease> calls = new ConcurrentLinkedQueue<>();
@@ -659,6 +682,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void callbackDoesNotRunAfterTheRelease() {
 		Queue<LockLease> calls = new ConcurrentLinkedQueue<>();
 		LockLease outer = this.template.acquire(this.spec);
@@ -722,6 +746,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void blockedCallbackDoesNotStopTheRenewalOfOtherLeases() throws Exception {
 		CountDownLatch end = new CountDownLatch(1);
 		LockLease lost = this.template.acquire(this.hard);
@@ -746,6 +771,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void releaseOfManyLocksTakesOneTimeoutIfTheStoreDoesNotAnswer() {
 		List<LockSpec> specs = IntStream.range(0, 20).mapToObj((i) -> this.spec.withKey("k" + i)).toList();
 		LockLeases leases = this.template.acquireAll(specs);
@@ -777,6 +803,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void renewalsOfManyLeasesShareCommands() {
 		List<LockLease> leases = new ArrayList<>();
 		for (int i = 0; i < 250; i++) {
@@ -790,6 +817,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsNotRenewedAfterItsThreadHasEnded(CapturedOutput output) throws Exception {
 		AtomicReference<LockLease> lease = new AtomicReference<>();
 		Thread thread = new Thread(() -> lease.set(this.template.acquire(this.spec.withTtl(Duration.ofSeconds(1)))),
@@ -826,6 +854,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void interruptAtAnyPointLeavesNeitherLockNorRenewal() throws Exception {
 		LockSpec brief = this.spec.withTtl(Duration.ofMillis(200)).withWaitTime(Duration.ofSeconds(5));
 		for (int i = 0; i < 500; i++) {

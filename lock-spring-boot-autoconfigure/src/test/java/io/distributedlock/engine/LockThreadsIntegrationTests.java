@@ -17,6 +17,7 @@ import io.distributedlock.testsupport.SharedRedis;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.netty.channel.Channel;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -68,6 +69,7 @@ class LockThreadsIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void listenerOnTheTimerIsRefused() {
 		CompletableFuture<Void> lost = new CompletableFuture<>();
 		runner().withBean(LockListener.class, () -> new LockListener() {

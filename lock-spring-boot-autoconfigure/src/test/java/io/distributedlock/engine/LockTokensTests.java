@@ -27,6 +27,7 @@ import io.distributedlock.store.TokenOwner;
 import io.distributedlock.test.Simulation;
 import io.distributedlock.test.TestLocks;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.mockito.AdditionalAnswers;
@@ -263,6 +264,7 @@ class LockTokensTests {
 	}
 
 	@Test
+	@Tag("full")
 	void refusalOfASecondUseHasTheLabel() {
 		LockToken token = this.locks.execute(this.spec, (lease) -> lease.toLockToken(LONG, "Ann"));
 		LockSpec patient = this.spec.withWaitTime(Duration.ofMillis(20));

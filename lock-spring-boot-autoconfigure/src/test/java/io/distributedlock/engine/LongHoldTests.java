@@ -7,6 +7,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.memory.MemoryLockStore;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -31,6 +32,7 @@ class LongHoldTests {
 	}
 
 	@Test
+	@Tag("full")
 	void warningNamesALockOnceWhileItIsHeldForTooLong(CapturedOutput output) {
 		LockLease lease = this.template.acquire(LockSpec.of("orders", "42"));
 		Awaitility.await().untilAsserted(() -> assertThat(output).contains("Lock 'orders::42'"));
@@ -44,6 +46,7 @@ class LongHoldTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockReleasedInTimeCausesNoWarning(CapturedOutput output) {
 		for (int i = 0; i < 20; i++) {
 			this.template.acquire(LockSpec.of("job")).close();

@@ -11,6 +11,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.store.LeaseRequest;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -83,6 +84,7 @@ class LongQueueTests {
 	}
 
 	@Test
+	@Tag("full")
 	void fewReadersAskTheStoreAfterTimeOutsAndMoreAfterGrants() {
 		LockLease writer = this.locks.acquire(SPEC);
 		this.locks.acquireAsync(READ);

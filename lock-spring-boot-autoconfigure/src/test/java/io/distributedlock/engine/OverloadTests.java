@@ -15,6 +15,7 @@ import io.distributedlock.store.LeaseRequest;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -63,6 +64,7 @@ class OverloadTests {
 	}
 
 	@Test
+	@Tag("full")
 	void onlyALimitedNumberOfCallersRetryInAnOutage() {
 		this.store.acquire = Fate.LOSE_REQUEST;
 		List<CompletableFuture<LockLease>> calls = call(ROOM + 300);
@@ -91,6 +93,7 @@ class OverloadTests {
 	}
 
 	@Test
+	@Tag("full")
 	void callersThatLeaveBetweenTwoBatchesAreNotRetried() {
 		this.store.acquire = Fate.LOSE_REQUEST;
 		List<CompletableFuture<LockLease>> calls = call(400);
@@ -108,6 +111,7 @@ class OverloadTests {
 	}
 
 	@Test
+	@Tag("full")
 	void hungServerDoesNotHoldBackTheRequestsForOthers() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		call(ROOM);
@@ -119,6 +123,7 @@ class OverloadTests {
 	}
 
 	@Test
+	@Tag("full")
 	void longBacklogRefusesCallersWithLittleTimeUntilItIsGone() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		List<CompletableFuture<LockLease>> burst = call(ROOM + Contenders.LONG_BACKLOG + 10);
@@ -136,6 +141,7 @@ class OverloadTests {
 	}
 
 	@Test
+	@Tag("full")
 	void callerBehindTheBacklogFailsInTimeAndAtOnceInAKnownOutage() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		call(ROOM + 10);
@@ -159,6 +165,7 @@ class OverloadTests {
 	}
 
 	@Test
+	@Tag("full")
 	void firstTimeOutSendsAllOtherReleases() {
 		releaseOnAHungStore(3 * ROOM);
 		advance(1000);

@@ -9,6 +9,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.engine.ControlledStore.Fate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -75,6 +76,7 @@ class ReleasedPermitTests {
 	}
 
 	@Test
+	@Tag("full")
 	void firstReplyIsNotAwaitedIfMoreCallersWaitThanThereArePermits() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		CompletableFuture<LockLease> first = arrive();

@@ -17,6 +17,7 @@ import io.distributedlock.OnLost;
 import io.distributedlock.metrics.LockStatistics;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -70,6 +71,7 @@ class SeveralLocksTests {
 
 	@ParameterizedTest
 	@CsvSource({ "true,NOTIFY", "true,INTERRUPT", "false,NOTIFY" })
+	@Tag("full")
 	void callerStartsAgainIfAnotherHasTakenItsLostLock(boolean blocking, OnLost onLost) {
 		LockLease second = this.other.acquire(item(1));
 		CompletableFuture<LockLeases> all = acquire(blocking, List.of(item(0).withOnLost(onLost), item(1)));
@@ -87,6 +89,7 @@ class SeveralLocksTests {
 
 	@ParameterizedTest
 	@ValueSource(booleans = { true, false })
+	@Tag("full")
 	void freeLocksAreRequestedTogether(boolean blocking) {
 		this.locks.start();
 		this.store.acquire = ControlledStore.Fate.DELAY_REPLY;

@@ -10,6 +10,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.engine.ControlledStore.Fate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -80,6 +81,7 @@ class SharedTokenOrderTests {
 	}
 
 	@Test
+	@Tag("full")
 	void placeIsInheritedByACallerThatArrivedBeforeTheGrantedRequest() {
 		LockLease writer = this.locks.acquire(PERMIT.withPermits(1));
 		CompletableFuture<LockLease> first = this.locks.acquireAsync(PERMIT);

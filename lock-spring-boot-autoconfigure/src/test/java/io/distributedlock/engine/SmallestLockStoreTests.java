@@ -18,6 +18,7 @@ import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -49,6 +50,7 @@ class SmallestLockStoreTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waitersOfTwoInstancesGetTheLockOneAfterTheOther() throws Exception {
 		LockLease held = this.here.acquire(SPEC);
 		CompletableFuture<LockLease> first = this.there.acquireAsync(SPEC);

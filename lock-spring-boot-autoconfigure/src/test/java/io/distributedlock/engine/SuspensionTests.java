@@ -21,6 +21,7 @@ import io.distributedlock.transaction.TransactionPostProcessor;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -67,6 +68,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void silentStoreIsAskedWithPausesAfterASuspension() {
 		this.template.acquire(this.spec.withTtl(Duration.ofSeconds(3)));
 		this.store.renew = Fate.DELAY_REPLY;
@@ -79,6 +81,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockIsLostIfAnotherInstanceHasAcquiredIt() {
 		LockLease lease = this.template.acquire(this.spec);
 		suspendUntilAnotherHoldsTheLock();
@@ -90,6 +93,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void transactionIsNotCommitted() {
 		DataSourceTransactionManager transactionManager = new DataSourceTransactionManager(
 				new DriverManagerDataSource("jdbc:h2:mem:suspension"));
@@ -106,6 +110,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockIsNotEnteredAgain() {
 		LockLease lease = this.template.acquire(this.spec);
 		suspendUntilAnotherHoldsTheLock();
@@ -114,6 +119,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsNotExtended() {
 		LockLease lease = this.template.acquire(this.spec);
 		suspendUntilAnotherHoldsTheLock();
@@ -122,6 +128,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void idleHolderIsToldSoon() {
 		Queue<LockLease> lost = new ConcurrentLinkedQueue<>();
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(3)).withRenew(false));
@@ -135,6 +142,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsNotPassedOnWithoutAskingTheStore() throws Exception {
 		LockLease lease = this.template.acquire(this.spec.withRenew(false));
 		Future<LockLease> next = this.threads
@@ -148,6 +156,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void grantFromBeforeTheSuspensionIsNotBelieved() throws Exception {
 		this.store.acquire = Fate.DELAY_REPLY;
 		Future<LockLease> waiter = this.threads
@@ -162,6 +171,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsTrustedAgainForAsLongAsTheStoreKeepsIt(CapturedOutput output) {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(3)).withRenew(false));
 		this.clock.suspend();
@@ -205,6 +215,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void nonBlockingThreadIsNotBlocked() throws Exception {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(10)));
 		this.store.renew = Fate.DELAY_REPLY;
@@ -224,6 +235,7 @@ class SuspensionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void logBlamesAPauseOfTheJvmAndNotTheStore(CapturedOutput output) {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(20)));
 		this.clock.goOn(Duration.ofSeconds(30));

@@ -15,6 +15,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -84,6 +85,7 @@ class LockEventPublisherTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lossIsPublishedWhileTheBodyStillRuns() {
 		this.contextRunner.withBean(AllEvents.class).run((context) -> {
 			List<LockEvent> events = context.getBean(AllEvents.class).events;

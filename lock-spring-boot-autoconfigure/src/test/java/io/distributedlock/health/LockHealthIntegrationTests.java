@@ -173,7 +173,6 @@ class LockHealthIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void quorumIsUpUntilTooManyNodesAreMissing() {
 		List<RedisServerProcess> nodes = new ArrayList<>();
 		try {

@@ -7,6 +7,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 import org.assertj.core.api.InstanceOfAssertFactories;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -34,6 +35,7 @@ class LockTimerTests {
 	}
 
 	@Test
+	@Tag("full")
 	void stopReturnsEvenIfTheRunningTaskHangs() throws InterruptedException {
 		startTask();
 		this.timer.stop();

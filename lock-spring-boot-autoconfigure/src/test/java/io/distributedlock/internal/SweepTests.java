@@ -12,6 +12,7 @@ import java.util.function.LongSupplier;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -41,6 +42,7 @@ class SweepTests {
 	}
 
 	@Test
+	@Tag("full")
 	void runThatIsDueAtOnceDoesNotPreventLaterRuns() throws Exception {
 		for (int i = 0; i < 20_000; i++) {
 			this.sweep.by(System.nanoTime());
@@ -49,6 +51,7 @@ class SweepTests {
 	}
 
 	@Test
+	@Tag("full")
 	void sweepRunsOnceAtTheEarliestOfSeveralTimes() throws Exception {
 		long start = System.nanoTime();
 		this.sweep.by(start + Duration.ofMillis(1600).toNanos());
@@ -105,6 +108,7 @@ class SweepTests {
 	}
 
 	@Test
+	@Tag("full")
 	void failedRunDoesNotStopTheSweep() {
 		AtomicInteger count = new AtomicInteger();
 		Sweep failing = new Sweep(this.timer, System::nanoTime, () -> {

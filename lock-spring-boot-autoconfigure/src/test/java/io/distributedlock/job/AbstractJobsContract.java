@@ -19,6 +19,7 @@ import io.micrometer.observation.ObservationRegistry;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -166,6 +167,7 @@ public abstract class AbstractJobsContract {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "retried", "retriedAndHeld" })
+	@Tag("full")
 	void retriesRunAndEveryInstanceShowsTheFailure(String job) {
 		this.body = AbstractJobsContract::failJob;
 		assertThatIllegalStateException().isThrownBy(() -> fire(this.a, job));

@@ -25,6 +25,7 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -206,6 +207,7 @@ class RetryTests {
 	}
 
 	@Test
+	@Tag("full")
 	void retryEndsWithTheGracePeriod(CapturedOutput output) {
 		failAtSix("daily", "distributed-lock.job-grace-period=1ms");
 		patiently().until(() -> output.toString().contains("'distributed-lock.job-grace-period' is over"));

@@ -23,6 +23,7 @@ import io.distributedlock.integration.DistributedLockRegistry;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.test.TestLocks;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -62,6 +63,7 @@ class SchedulersTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "pool", "thread for each task", "configurer" })
+	@Tag("full")
 	void everyKindOfMethodRunsOnceThoughTheSecondInstanceFiresLater(String kind, CapturedOutput output) {
 		try (GenericApplicationContext first = start(kind, "shop")) {
 			await().atMost(Duration.ofMinutes(1))
@@ -79,6 +81,7 @@ class SchedulersTests {
 	}
 
 	@Test
+	@Tag("full")
 	void warnsOnceOfAnotherApplicationWithTheSameJobOrLeader(CapturedOutput output) {
 		try (GenericApplicationContext shop = startWithLeader("shop")) {
 			shop.getBean(Work.class).plain();
@@ -109,6 +112,7 @@ class SchedulersTests {
 	}
 
 	@Test
+	@Tag("full")
 	void testLocksKeepRecordsAndSimulateOutages() {
 		try (TestLocks locks = TestLocks.create(); GenericApplicationContext context = JobApplication.start((beans) -> {
 			beans.registerBean(LockTemplate.class, () -> (LockTemplate) locks.operations());

@@ -23,6 +23,7 @@ import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -84,6 +85,7 @@ class TasksInCodeTests {
 
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
+	@Tag("full")
 	void otherTasksReachTheSchedulerAsTheyDoWithoutJobs(boolean withJobs) {
 		List<Runnable> received = new ArrayList<>();
 		ThreadPoolTaskScheduler scheduler = new RecordingScheduler(received);
@@ -201,6 +203,7 @@ class TasksInCodeTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "one thread", "pool", "thread for each task" })
+	@Tag("full")
 	void eachTenantRunsOnceWithItsOwnTaskOrInALoop(String kind, CapturedOutput output) {
 		for (int calls : List.of(7, 14)) {
 			start(scheduler(kind), (tasks, billing) -> {
@@ -223,6 +226,7 @@ class TasksInCodeTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "one thread", "pool", "thread for each task" })
+	@Tag("full")
 	void tasksWithAnIntervalRunOnce(String kind, CapturedOutput output) {
 		for (int calls : List.of(2, 4)) {
 			TaskScheduler scheduler = scheduler(kind);

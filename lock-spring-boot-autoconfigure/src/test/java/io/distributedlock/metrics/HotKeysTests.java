@@ -6,6 +6,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 import io.distributedlock.metrics.HotKeys.HotKey;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -20,6 +21,7 @@ class HotKeysTests {
 	private final HotKeys hotKeys = new HotKeys(this.time::get);
 
 	@Test
+	@Tag("full")
 	void keysAreSortedByTheTotalWaitTimeOfTheirCallers() {
 		waited("b", 30);
 		waited("a", 10);
@@ -37,6 +39,7 @@ class HotKeysTests {
 	}
 
 	@Test
+	@Tag("full")
 	void hotKeysAreFoundAmongManyOthersWithBoundedMemory() {
 		for (int i = 0; i < 100_000; i++) {
 			waited("cold-" + i, ThreadLocalRandom.current().nextInt(1, 3));

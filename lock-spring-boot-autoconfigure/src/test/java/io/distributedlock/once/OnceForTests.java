@@ -28,6 +28,7 @@ import io.distributedlock.test.TestLocks;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -340,6 +341,7 @@ class OnceForTests {
 	}
 
 	@Test
+	@Tag("full")
 	void markOutlastsAShortOutage() throws Exception {
 		AtomicReference<Simulation> outage = new AtomicReference<>();
 		CompletableFuture<String> work = new CompletableFuture<>();
@@ -353,6 +355,7 @@ class OnceForTests {
 	}
 
 	@Test
+	@Tag("full")
 	void outageNeitherHidesASuccessNorStopsAnUnlockedCall() {
 		AtomicInteger runs = new AtomicInteger();
 		this.orders.send(ID, () -> {
@@ -393,6 +396,7 @@ class OnceForTests {
 	}
 
 	@Test
+	@Tag("full")
 	void throttleFailsInsteadOfGuessing() {
 		LockOperations operations = this.locks.operations();
 		LockSpec sms = LockSpec.of("sms");
@@ -408,6 +412,7 @@ class OnceForTests {
 	}
 
 	@Test
+	@Tag("full")
 	void throttleIsNoPartOfATransaction() throws Exception {
 		LockSpec sms = LockSpec.of("sms");
 		Duration period = Duration.ofMillis(100);

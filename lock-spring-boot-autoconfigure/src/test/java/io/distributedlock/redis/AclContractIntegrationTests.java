@@ -55,6 +55,7 @@ class AclContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class Store extends AbstractLockStoreContract {
 
 		@Override
@@ -118,6 +119,7 @@ class AclContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class Deadlocks extends AbstractDeadlockContract {
 
 		Deadlocks() {
@@ -147,6 +149,7 @@ class AclContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class LockTokens extends AbstractLockTokenContract {
 
 		LockTokens() {

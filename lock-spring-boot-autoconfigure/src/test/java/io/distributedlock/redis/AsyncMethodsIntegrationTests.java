@@ -21,6 +21,7 @@ import io.distributedlock.testsupport.SharedRedis;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import reactor.core.Disposable;
@@ -76,6 +77,7 @@ class AsyncMethodsIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void subscriptionsOfTwoInstancesExcludeEachOtherAndBlockNoThread() {
 		Scheduler single = Schedulers.newSingle("only");
 		Oracle oracle = new Oracle();

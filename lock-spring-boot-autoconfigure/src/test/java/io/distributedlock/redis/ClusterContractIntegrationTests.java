@@ -63,6 +63,7 @@ class ClusterContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class SharedStore extends AbstractSharedLockStoreContract {
 
 		@Override
@@ -106,6 +107,7 @@ class ClusterContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class ForeignContent extends AbstractForeignContentContract {
 
 		@Override

@@ -105,7 +105,6 @@ class ClusterOutageIntegrationTests {
 	 */
 	@ParameterizedTest
 	@EnumSource(value = NetworkFault.class, names = { "CUT", "PARTITIONED" })
-	@Tag("representative")
 	void renewalsOnOtherMastersAreConfirmed(NetworkFault fault) throws Exception {
 		fault.inject(network);
 		assertThat(get(this.store.renew(List.of(unreachable, healthy)))).containsExactly(RenewReply.UNKNOWN,

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -26,6 +27,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * lock count.
  */
 @Timeout(60)
+@Tag("full")
 class ClusterReplicationIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k").withWaitTime(Duration.ofSeconds(20));

@@ -162,7 +162,6 @@ class ClusterReshardingIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void lockIsHandedOverToSeveralHoldersWhileItsSlotMoves() {
 		LockSpec two = PATIENT.withPermits(2);
 		LockLease exclusive = this.here.acquire(SPEC);

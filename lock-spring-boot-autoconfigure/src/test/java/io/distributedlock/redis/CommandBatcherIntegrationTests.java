@@ -18,6 +18,7 @@ import io.distributedlock.store.StoreListener;
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -82,6 +83,7 @@ class CommandBatcherIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void eachLockOfACallGetsTheFenceForItsOwnTokensAndTtl() throws Exception {
 		long ahead = TimeUnit.MILLISECONDS.toMicros(System.currentTimeMillis() + 600_000);
 		this.redis.cli("SET", "lock:{own1}:fence", Long.toString(ahead));

@@ -24,6 +24,7 @@ import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandType;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.mockito.invocation.InvocationOnMock;
 import org.mockito.stubbing.Answer;
@@ -52,6 +53,7 @@ class CommandBatcherTests {
 			new MovingSlot(Duration.ofMinutes(1), 64), TimeLimits.DEFAULT, this.time::get);
 
 	@Test
+	@Tag("full")
 	void abandonedCallsDoNotBlockLaterOnes() {
 		CompletableFuture<?> first = send("a");
 		CompletableFuture<?> second = send("b");
@@ -93,6 +95,7 @@ class CommandBatcherTests {
 	}
 
 	@Test
+	@Tag("full")
 	void concurrentFailuresDoNotBlockNewCommands() throws Exception {
 		ExecutorService threads = Executors.newFixedThreadPool(8);
 		ExecutorService thread = Executors.newSingleThreadExecutor();

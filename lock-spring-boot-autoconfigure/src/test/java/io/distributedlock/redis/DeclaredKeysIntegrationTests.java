@@ -14,6 +14,7 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.RespClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -26,6 +27,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * refuse other scripts.
  */
 @Timeout(60)
+@Tag("full")
 class DeclaredKeysIntegrationTests {
 
 	private static final Pattern TEXT = Pattern.compile("\"((?:[^\"\\\\]++|\\\\.)*+)\"");

@@ -13,6 +13,7 @@ import io.distributedlock.testsupport.RedisServerTest;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +26,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @RedisServerTest
 @Timeout(60)
+@Tag("full")
 class FenceLifetimeIntegrationTests {
 
 	private static final long FENCE_TTL = 60_000;

@@ -13,6 +13,7 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -25,6 +26,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * scripts for locks in different slots.
  */
 @Timeout(60)
+@Tag("full")
 class HiddenClusterIntegrationTests {
 
 	@Test

@@ -25,6 +25,7 @@ import io.lettuce.core.resource.Delay;
 import io.lettuce.core.resource.NettyCustomizer;
 import org.apache.commons.pool2.impl.GenericObjectPoolConfig;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -202,6 +203,7 @@ class LockConnectionFactoryTests {
 	}
 
 	@Test
+	@Tag("full")
 	void topologyOfAClusterIsRefreshedEvenIfTheApplicationDisablesThat() {
 		ClusterTopologyRefreshOptions application = spy(ClusterTopologyRefreshOptions.builder()
 			.adaptiveRefreshTriggersTimeout(Duration.ofMinutes(1))

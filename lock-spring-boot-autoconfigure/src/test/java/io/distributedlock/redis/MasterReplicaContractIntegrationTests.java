@@ -27,6 +27,7 @@ class MasterReplicaContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class Store extends AbstractLockStoreContract {
 
 		@Override

@@ -87,7 +87,6 @@ class PrimaryChangeIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
-	@Tag("representative")
 	void locksFindThePromotedOneAmongStaticNodes(boolean vanishes) {
 		ReplicatedRedis redis = ReplicatedRedis.start();
 		this.cleanup.push(redis::close);
@@ -103,7 +102,6 @@ class PrimaryChangeIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void releaseThatOnlyTheOldPrimaryHasSeenIsRepeatedOnTheNewOne() {
 		ReplicatedRedis redis = ReplicatedRedis.start();
 		this.cleanup.push(redis::close);

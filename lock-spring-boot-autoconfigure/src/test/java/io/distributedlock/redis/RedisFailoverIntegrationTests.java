@@ -106,7 +106,6 @@ class RedisFailoverIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void connectionFindsTheNewMasterAmongStaticNodes() {
 		TestStores stores = new TestStores();
 		try (ReplicatedRedis redis = ReplicatedRedis.start()) {

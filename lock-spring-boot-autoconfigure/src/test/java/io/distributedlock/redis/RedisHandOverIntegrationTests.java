@@ -127,7 +127,6 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void releaseWakesExactlyOneWaiter() throws Exception {
 		prolongTurns();
 		makeReadyToQueue();
@@ -163,7 +162,6 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void waitersSurviveTheLossOfScriptsAndOfTheQueue() throws Exception {
 		makeReadyToQueue();
 		LockSpec brief = SPEC.withTtl(Duration.ofMillis(900));
@@ -299,7 +297,6 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void forgedMessagesNeitherGrantNorEndALock() throws Exception {
 		makeReadyToQueue();
 		LockLease held = this.there.acquire(SPEC);
@@ -401,7 +398,6 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void waitersOfAllKindsLeaveNothingInRedis() throws Exception {
 		List<Future<?>> all = new ArrayList<>();
 		for (int i = 0; i < 12; i++) {

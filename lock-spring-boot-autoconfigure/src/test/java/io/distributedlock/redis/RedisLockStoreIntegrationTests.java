@@ -24,6 +24,7 @@ import org.assertj.core.api.InstanceOfAssertFactories;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -76,6 +77,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void fenceLastsAsLongAsARenewedLock() {
 		RedisLockStore store = new RedisLockStore(TestStores.factory(this.redis), "lock:", Duration.ofMillis(1));
 		RedisLockTemplate brief = new RedisLockTemplate(store, LockSettings.defaults());
@@ -93,6 +95,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void instanceWithShortHoldsDoesNotListen() {
 		for (int i = 0; i < 20; i++) {
 			this.template.acquire(SPEC).close();
@@ -123,6 +126,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void redisIsEmptyAfterTheFencesHaveExpired() {
 		RedisLockTemplate brief = new RedisLockTemplate(
 				new RedisLockStore(TestStores.factory(this.redis), "brief:", Duration.ofMillis(200)),
@@ -135,6 +139,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockOfAnotherProgramIsRespected() {
 		this.redis.cli("SET", "lock:{42}", "x", "NX", "PX", "800");
 		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> this.template.acquire(SPEC))
@@ -148,6 +153,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waiterForALockWithoutExpiryNeedsFewCommands() {
 		this.redis.cli("SET", "lock:{42}", "x");
 		this.redis.resetStats();
@@ -157,6 +163,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void deletedLockIsLostAtTheNextRenewalAndNotRestored() {
 		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofSeconds(3)));
 		this.redis.cli("DEL", "lock:{42}");
@@ -166,6 +173,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void renewedLockAlwaysHasAnExpiry() {
 		// The lock is renewed after a third of its time to live
 		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofMillis(1800)));
@@ -189,6 +197,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void forgottenScriptsAreSentAgain() {
 		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofSeconds(2)));
 		this.redis.cli("SCRIPT", "FLUSH");
@@ -271,6 +280,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockWithAVeryDistantExpiryIsBusy() {
 		this.redis.cli("SET", "lock:{42}", "another program");
 		this.redis.cli("PEXPIREAT", "lock:{42}", "253402300799000");

@@ -23,6 +23,7 @@ import io.distributedlock.testsupport.ReplicatedRedis;
 import io.distributedlock.testsupport.RespClient;
 import io.distributedlock.testsupport.SharedRedis;
 import io.netty.channel.ConnectTimeoutException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -123,6 +124,7 @@ class RedisOptionsIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void locksWorkAgainWhenRedisAcceptsMoreClients() {
 		try (RedisServerProcess full = RedisServerProcess.start(); RespClient only = new RespClient(full)) {
 			only.call("CONFIG", "SET", "maxclients", "1");
@@ -136,6 +138,7 @@ class RedisOptionsIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void exhaustedPoolOfTheApplicationDoesNotAffectLocks() {
 		on(this.redis)
 			.withPropertyValues("spring.data.redis.lettuce.pool.max-active=2",
@@ -182,6 +185,7 @@ class RedisOptionsIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void commandIsSentAgainAfterTheTimeoutOfTheApplication() {
 		try (FaultProxy proxy = new FaultProxy(this.redis)) {
 			on(proxy).withPropertyValues("spring.data.redis.timeout=100ms").run((context) -> {
@@ -197,6 +201,7 @@ class RedisOptionsIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void connectionAttemptHasTheTimeoutOfTheApplication() throws IOException {
 		try (FullServer server = new FullServer()) {
 			on(server).withPropertyValues("spring.data.redis.connect-timeout=200ms")

@@ -142,7 +142,6 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void acquisitionWithALostReplyIsUndoneLongBeforeItsTimeToLiveEnds() {
 		this.proxy.dropReplyWhen(FaultProxy.nth(1, ACQUISITION));
 		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> this.template.acquire(SPEC));
@@ -151,7 +150,6 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void acquisitionContinuesWithTheSameOwnerAfterABrokenConnection() {
 		this.proxy.cutReplyWhen(FaultProxy.nth(1, ACQUISITION));
 		LockLease lease = this.template.acquire(PATIENT);
@@ -163,7 +161,6 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void releaseWithALostReplyFreesTheLock() {
 		LockLease lease = this.template.acquire(PATIENT);
 		this.proxy.dropReplyWhen(FaultProxy.nth(1, RELEASE));
@@ -177,7 +174,6 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void lostReleaseIsRepeated() {
 		LockLease lease = this.template.acquire(PATIENT);
 		this.proxy.cutWhen(FaultProxy.nth(1, RELEASE));
@@ -200,7 +196,6 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void waiterSurvivesARestartOfRedis() {
 		this.redis.cli("SET", "lock:{k}", "x", "PX", "20000");
 		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(PATIENT));
@@ -240,7 +235,6 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void locksWorkAfterAStartWithoutRedis() {
 		this.redis.kill();
 		RedisLockTemplate late = new RedisLockTemplate(
@@ -274,7 +268,6 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void silentConnectionIsReplaced() {
 		LockSpec veryPatient = SPEC.withWaitTime(Duration.ofSeconds(30));
 		LockLease lease = this.template.acquire(PATIENT.withTtl(Duration.ofMinutes(1)));
@@ -305,7 +298,6 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void newPasswordIsUsedAfterAReconnection() {
 		this.redis.cli("ACL", "SETUSER", "locks", "on", ">first", "~*", "&*", "+@all");
 		RedisStandaloneConfiguration application = new RedisStandaloneConfiguration(this.proxy.host(),

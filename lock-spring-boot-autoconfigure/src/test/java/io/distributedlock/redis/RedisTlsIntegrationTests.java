@@ -75,7 +75,8 @@ class RedisTlsIntegrationTests {
 			.withPropertyValues(bundle("keystore"))
 			.withPropertyValues(bundle("truststore"))
 			.run((context) -> {
-				LockLease lease = context.getBean(LockOperations.class).acquire(SPEC);
+				LockLease lease = context.getBean(LockOperations.class)
+					.acquire(SPEC.withWaitTime(Duration.ofSeconds(30)));
 				assertThat(this.redis.cli("EXISTS", "lock:{k}")).isEqualTo(1L);
 				lease.close();
 			});

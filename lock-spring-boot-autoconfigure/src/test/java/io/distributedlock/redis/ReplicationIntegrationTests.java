@@ -98,7 +98,6 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void replicaHasEveryLockThatWasGranted() {
 		// A WAIT that times out is repeated, and would be counted
 		this.guarded.stop();
@@ -126,7 +125,6 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void lockIsReleasedWithoutReplicasAndGrantedWhenTheyAreBack() {
 		this.guarded.acquire(PATIENT).close();
 		this.redis.replica().kill();
@@ -170,7 +168,6 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void waiterEntersOnlyWhenTheReplicaHasTheLock() throws Exception {
 		RedisLockTemplate other = template(this.redis.master(), RequiredReplicas.NONE);
 		try {
@@ -312,7 +309,6 @@ class ReplicationIntegrationTests {
 	 * and have an older state of it.
 	 */
 	@Test
-	@Tag("representative")
 	void confirmationRenewsOnlyTheLockOfItsOwner() {
 		LeaseRequest request = new LeaseRequest("k", "guarded@host/1:a#1", Duration.ofSeconds(20));
 		LockCommand command = new LockCommand(LockCommand.Action.TRY, new RedisKeys("lock:"), request);

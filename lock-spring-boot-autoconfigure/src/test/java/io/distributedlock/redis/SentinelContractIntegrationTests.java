@@ -28,6 +28,7 @@ class SentinelContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class Store extends AbstractLockStoreContract {
 
 		@Override

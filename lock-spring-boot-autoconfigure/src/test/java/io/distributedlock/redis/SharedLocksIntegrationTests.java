@@ -114,6 +114,7 @@ class SharedLocksIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void programThatOnlyKnowsSetNxIsExcludedWhileThereIsAHolder() {
 		List<LockLease> leases = List.of(acquire(), acquire(), acquire());
 		Awaitility.await()
@@ -179,6 +180,7 @@ class SharedLocksIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void allWaitersOfAHungInstanceDelayTheOthersOnlyOnce() {
 		useRealTurns();
 		granted("a~2");
@@ -225,6 +227,7 @@ class SharedLocksIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockOfTenThousandReadersIsReleasedByForce() {
 		List<CompletableFuture<AcquireReply>> readers = IntStream.range(0, 10_000)
 			.mapToObj((i) -> this.store.acquire(request(i + "~"), false).toCompletableFuture())
@@ -276,6 +279,7 @@ class SharedLocksIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void holdersWhoseLeasesHaveEndedMakeRoomForNewOnes() {
 		granted("long~");
 		for (int i = 0; i < 300; i++) {
@@ -319,6 +323,7 @@ class SharedLocksIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void silentNeighbourOfAWaiterThatEntersDelaysTheNextOnlyBriefly() {
 		useRealTurns();
 		granted("b~3");

@@ -16,7 +16,6 @@ import io.distributedlock.testsupport.RedisServerTest;
 import io.distributedlock.testsupport.SharedRedis;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Nested;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestInstance;
 
 /**
@@ -102,7 +101,6 @@ class StandaloneContractIntegrationTests {
 	}
 
 	@Nested
-	@Tag("full")
 	class Deadlocks extends AbstractDeadlockContract {
 
 		@Override
@@ -113,7 +111,6 @@ class StandaloneContractIntegrationTests {
 	}
 
 	@Nested
-	@Tag("full")
 	class FormerKeys extends AbstractFormerKeysContract {
 
 		@Override
@@ -134,7 +131,6 @@ class StandaloneContractIntegrationTests {
 	}
 
 	@Nested
-	@Tag("full")
 	class LockTokens extends AbstractLockTokenContract {
 
 		@Override

@@ -219,6 +219,7 @@ class UnusualServersIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void batchesBeginAfterAStartWithoutRedis() {
 		RedisServerProcess redis = server();
 		redis.kill();

@@ -10,6 +10,7 @@ import io.distributedlock.LockSpec;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
@@ -67,11 +68,13 @@ class AutoConfigureTestLocksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void contextMayBeClosedAfterATest() {
 		run(Dirty.class).assertStatistics((statistics) -> statistics.started(2).succeeded(2));
 	}
 
 	@Test
+	@Tag("full")
 	void leavesOtherTestsAlone() {
 		run(Other.class).assertStatistics((statistics) -> statistics.started(1).succeeded(1));
 	}

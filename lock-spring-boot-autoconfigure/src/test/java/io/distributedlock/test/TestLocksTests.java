@@ -13,6 +13,7 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.ReleaseOutcome;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -115,6 +116,7 @@ class TestLocksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void nothingIsAcquiredInAnOutage() {
 		try (Simulation outage = this.locks.outage()) {
 			assertThat(outage).isNotNull();
@@ -126,6 +128,7 @@ class TestLocksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsLostInAnOutageThatIsTooLong() {
 		LockLease lease = this.operations.acquire(ONCE.withTtl(Duration.ofMillis(100)));
 		this.locks.outage();
@@ -134,6 +137,7 @@ class TestLocksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void awaitingAWaiterThatDoesNotComeFails() {
 		LockLease lease = this.operations.acquire(ONCE);
 		assertThatExceptionOfType(AssertionError.class).isThrownBy(() -> this.locks.awaitWaiter("k"))
@@ -142,6 +146,7 @@ class TestLocksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockThatIsLeftHeldIsReported() {
 		LockLease lease = this.operations.acquire(ONCE.withName("orders"));
 		assertThatExceptionOfType(AssertionError.class).isThrownBy(this.locks::verifyNoneHeld)
@@ -151,6 +156,7 @@ class TestLocksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockThatIsReleasedInTheBackgroundSoonIsFine() {
 		LockLease lease = this.operations.acquireAsync(ONCE).join();
 		CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS).execute(lease::release);
@@ -184,6 +190,7 @@ class TestLocksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void testThatLeavesALockHeldFailsAndTheNextIsNotAffected() {
 		LockLease left = this.operations.acquire(ONCE);
 		this.locks.holdElsewhere("other");

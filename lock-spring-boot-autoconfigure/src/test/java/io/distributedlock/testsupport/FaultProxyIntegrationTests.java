@@ -19,6 +19,7 @@ import io.lettuce.core.api.sync.RedisCommands;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -29,6 +30,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for {@link FaultProxy}.
  */
 @RedisServerTest
+@Tag("full")
 class FaultProxyIntegrationTests {
 
 	private static final Duration SHORT = Duration.ofMillis(200);

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Scanner;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -12,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 /**
  * Tests for {@link JavaProcess}.
  */
+@Tag("full")
 class JavaProcessIntegrationTests {
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(20);

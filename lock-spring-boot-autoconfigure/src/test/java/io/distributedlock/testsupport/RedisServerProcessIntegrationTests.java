@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.List;
 
 import org.assertj.core.api.InstanceOfAssertFactories;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -17,6 +18,7 @@ import static org.awaitility.Awaitility.await;
 /**
  * Tests for {@link RedisServerProcess} and {@link RespClient}.
  */
+@Tag("full")
 class RedisServerProcessIntegrationTests {
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(10);

@@ -17,6 +17,7 @@ import io.distributedlock.OnContention;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.engine.LockTemplate;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import reactor.core.publisher.Mono;
@@ -49,6 +50,7 @@ class AttributesInTransactionTests {
 		.create(new ReactiveTransactionScopesTests.RecordingTransactions());
 
 	@Test
+	@Tag("full")
 	void earlierCallKeepsTheNextOneOut() {
 		this.contextRunner.run((context) -> transaction(context).executeWithoutResult((status) -> {
 			Mails mails = context.getBean(Mails.class);
@@ -66,6 +68,7 @@ class AttributesInTransactionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void earlierSubscriptionKeepsTheNextOneOut() {
 		this.contextRunner.run((context) -> {
 			Mails mails = context.getBean(Mails.class);
@@ -77,6 +80,7 @@ class AttributesInTransactionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void rollbackAfterTheLongestHoldSaysWhatToChange() {
 		this.contextRunner.run((context) -> {
 			Mails mails = context.getBean(Mails.class);

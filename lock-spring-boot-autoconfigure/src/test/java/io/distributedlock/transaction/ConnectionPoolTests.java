@@ -140,6 +140,7 @@ class ConnectionPoolTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waiterWithoutAConnectionIsNotStarvedByTransactions() {
 		CountDownLatch served = new CountDownLatch(1);
 		try (LockLease lease = this.locks.acquireAsync(LOCK).join()) {
@@ -215,6 +216,7 @@ class ConnectionPoolTests {
 	}
 
 	@Test
+	@Tag("full")
 	void noWaiterFailsIfTheHolderNeedsNoConnection() {
 		try (LockLease lease = this.locks.acquire(LOCK)) {
 			queueUpInTransactions(LOCK, 3);
@@ -225,6 +227,7 @@ class ConnectionPoolTests {
 	}
 
 	@Test
+	@Tag("full")
 	void noWaiterFailsIfAConnectionWillComeBack() throws SQLException {
 		try (Connection busy = this.pool.getConnection()) {
 			call(() -> locked(LOCK, () -> {
@@ -258,6 +261,7 @@ class ConnectionPoolTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lastConnectionIsKeptOnlyFromTransactionsThatHaveWaitedForALock() {
 		try (LockLease lease = this.locks.acquire(LOCK)) {
 			queueUpInTransactions(LOCK, 1);

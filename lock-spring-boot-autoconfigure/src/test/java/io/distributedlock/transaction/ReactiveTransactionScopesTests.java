@@ -14,6 +14,7 @@ import io.distributedlock.metrics.LockStatistics;
 import io.distributedlock.metrics.LockStatistics.Counter;
 import io.distributedlock.testsupport.Oracle;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
@@ -87,6 +88,7 @@ class ReactiveTransactionScopesTests {
 	}
 
 	@Test
+	@Tag("full")
 	void parallelSubscriptionsInOneTransactionHaveTheLockOneAfterTheOther() {
 		run((locked, transaction) -> {
 			Flux<Long> body = Flux.range(0, 20).flatMap((i) -> locked.observed());
@@ -130,6 +132,7 @@ class ReactiveTransactionScopesTests {
 	}
 
 	@Test
+	@Tag("full")
 	void methodWithATransactionOfItsOwnEntersALockThatTheOneAroundItKeeps() {
 		run((locked, transaction) -> {
 			Mono<List<String>> body = locked.one().then(locked.oneInNewTransaction()).then(locked.held("one"));

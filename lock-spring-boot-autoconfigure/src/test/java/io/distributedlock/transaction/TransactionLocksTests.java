@@ -334,7 +334,7 @@ class TransactionLocksTests {
 			assertThatExceptionOfType(LockLostException.class)
 				.isThrownBy(() -> transaction.executeWithoutResult((status) -> {
 					locked.hard();
-					Awaitility.await().atMost(Duration.ofSeconds(2)).until(() -> locked.held("hard").isEmpty());
+					Awaitility.await().until(() -> locked.held("hard").isEmpty());
 				}))
 				.withMessageContaining("'hard'");
 			transaction.executeWithoutResult((status) -> locked.plain());

@@ -12,6 +12,7 @@ import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.RedisServerTest;
 import io.distributedlock.testsupport.SharedRedis;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -33,6 +34,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @RedisServerTest
 @Timeout(60)
+@Tag("full")
 class TransactionalCounterIntegrationTests {
 
 	private static final int THREADS = 50;

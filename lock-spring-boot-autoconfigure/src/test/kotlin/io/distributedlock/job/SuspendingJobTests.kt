@@ -5,6 +5,7 @@ import io.distributedlock.memory.MemoryLockStore
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
+import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.Timeout
 import org.springframework.scheduling.annotation.Scheduled
@@ -16,6 +17,7 @@ import java.util.function.Supplier
  * A suspending function as a scheduled job.
  */
 @Timeout(120)
+@Tag("full")
 class SuspendingJobTests {
 
 	private val store = MemoryLockStore()

@@ -3,6 +3,7 @@ package io.distributedlock.benchmarks.interception;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -10,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests for {@link InterceptedCallBenchmark}.
  */
+@Tag("full")
 class InterceptedCallBenchmarkTests {
 
 	@Test

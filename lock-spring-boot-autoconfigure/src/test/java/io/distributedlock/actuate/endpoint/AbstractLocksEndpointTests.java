@@ -179,6 +179,7 @@ abstract class AbstractLocksEndpointTests {
 	}
 
 	@Test
+	@Tag("full")
 	void keysThatWereWaitedForMostAreShown() throws Exception {
 		waitFor("cold", Duration.ofMillis(1));
 		// Earlier waits may have been long on a busy machine
@@ -204,6 +205,7 @@ abstract class AbstractLocksEndpointTests {
 	}
 
 	@Test
+	@Tag("full")
 	void everyKeyIsActedOnExactly() throws Exception {
 		for (String key : STRANGE_KEYS) {
 			hold(key);
@@ -215,6 +217,7 @@ abstract class AbstractLocksEndpointTests {
 	}
 
 	@Test
+	@Tag("full")
 	void nothingIsReleasedUnlessTheKeyIsExact() throws Exception {
 		List<LockLease> leases = List.of(hold("orders::1"), hold("::a/b"), hold("a"), hold("b"), hold("::a,b"),
 				hold("::a b"));
@@ -292,6 +295,7 @@ abstract class AbstractLocksEndpointTests {
 	}
 
 	@Test
+	@Tag("full")
 	void forcedReleaseEndsTheHoldInTheOtherInstanceAndLetsTheNextIn() throws Exception {
 		LockLease lease = hold("orders::42");
 		CompletableFuture<LockLease> waiter = CompletableFuture
@@ -350,6 +354,7 @@ abstract class AbstractLocksEndpointTests {
 	}
 
 	@Test
+	@Tag("full")
 	void nothingIsReleasedUnlessAccessIsUnrestricted() throws Exception {
 		try (LockApplication readOnly = LockApplication.start(this.type, this.redis,
 				"management.endpoint.locks.access=read-only");
@@ -366,6 +371,7 @@ abstract class AbstractLocksEndpointTests {
 	}
 
 	@Test
+	@Tag("full")
 	void storeThatIsAwayIsServiceUnavailable() throws Exception {
 		try (LockApplication application = LockApplication.start(this.type, this.redis, "spring.data.redis.port=1",
 				"spring.data.redis.host=127.0.0.1")) {

@@ -28,6 +28,7 @@ import io.distributedlock.OnStoreFailure;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import reactor.core.publisher.Mono;
@@ -205,6 +206,7 @@ class FutureExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsRenewedAfterTheThreadOfTheCallerHasEnded() throws Exception {
 		AtomicReference<CompletableFuture<String>> result = new AtomicReference<>();
 		Thread caller = new Thread(() -> result.set(this.orders.payBriefly("1", this.work)));
@@ -322,6 +324,7 @@ class FutureExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void interruptDoesNotEndTheWaitForAPlainFuture() throws Exception {
 		FutureTask<String> task = new FutureTask<>(() -> "paid");
 		AtomicBoolean interrupted = new AtomicBoolean();

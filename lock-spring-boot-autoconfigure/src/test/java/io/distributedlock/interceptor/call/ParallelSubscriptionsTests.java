@@ -24,6 +24,7 @@ import io.distributedlock.testsupport.Oracle;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -85,6 +86,7 @@ class ParallelSubscriptionsTests {
 
 	@ParameterizedTest
 	@EnumSource
+	@Tag("full")
 	void doNotFillTheStackWhenTheyEndAtOnce(Around around) {
 		Flux<Object> all = Flux.range(0, 3000).flatMap((i) -> this.orders.pay("1", Mono.just(i)), 3000);
 		Flux<Object> afterAnother = Flux.merge(this.orders.pay("1", this.observed), all);
@@ -139,6 +141,7 @@ class ParallelSubscriptionsTests {
 	}
 
 	@Test
+	@Tag("full")
 	void failAfterTheWaitTimeOfAllLocksAndSaySo() {
 		LockLease first = this.instances.holdThere("1");
 		this.instances.holdThere("2");
@@ -155,6 +158,7 @@ class ParallelSubscriptionsTests {
 
 	@ParameterizedTest
 	@EnumSource
+	@Tag("full")
 	void letTheNextOneInWhenTheyFailOrAreCancelled(Around around) {
 		Mono<Object> endless = Mono.never();
 		Flux<Object> all = Flux.merge(
@@ -189,6 +193,7 @@ class ParallelSubscriptionsTests {
 
 	@ParameterizedTest
 	@EnumSource
+	@Tag("full")
 	void waitForSubscriptionsThatOthersHaveStartedUnderTheLock(Around around) {
 		Sinks.One<Object> work = Sinks.one();
 		AtomicInteger ended = new AtomicInteger();
@@ -249,6 +254,7 @@ class ParallelSubscriptionsTests {
 
 	@ParameterizedTest
 	@EnumSource
+	@Tag("full")
 	void failIfTheLockIsLostMeanwhile(Around around) {
 		Mono<Object> losing = Mono.defer(() -> Mono.fromCompletionStage(this.instances.here.forceRelease("::1")));
 		Flux<Object> all = Flux.merge(this.orders.pay("1", Mono.delay(Duration.ofMillis(20)).then(losing)),
@@ -304,6 +310,7 @@ class ParallelSubscriptionsTests {
 	}
 
 	@Test
+	@Tag("full")
 	void doNotFillTheStackWhenReadersEnterAfterAnInnerWriter() {
 		Sinks.One<Object> writing = Sinks.one();
 		Flux<Object> readers = Flux.range(0, 3000).flatMap((i) -> this.orders.read("1", Mono.just(i)), 3000);
@@ -333,6 +340,7 @@ class ParallelSubscriptionsTests {
 	}
 
 	@Test
+	@Tag("full")
 	void doNotFillTheStackWhenTheyShareALock() {
 		Flux<Object> all = Flux.range(0, 3000).flatMap((i) -> this.orders.read("1", Mono.just(i)), 3000);
 		StepVerifier.create(Around.SCOPE.run(all, this.orders)).expectNextCount(3000).expectComplete().verify(TIMEOUT);

@@ -35,6 +35,7 @@ import org.aopalliance.intercept.MethodInterceptor;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.reactivestreams.Publisher;
@@ -178,6 +179,7 @@ class PublisherExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void cancellingTheWaitLeavesNothingBehind() {
 		LockLease held = this.instances.holdThere("1");
 		Disposable waiting = this.orders.pay("1", Mono.just("paid")).subscribe(this.signals::add);
@@ -325,6 +327,7 @@ class PublisherExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void subscriptionsOnOneThreadExcludeEachOther() {
 		Scheduler single = Schedulers.newSingle("only");
 		Oracle oracle = new Oracle();
@@ -532,6 +535,7 @@ class PublisherExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lostLeaseEndsTheCallIfTheAnnotationSaysSo() {
 		CountDownLatch cancelled = new CountDownLatch(2);
 		StepVerifier.create(this.orders.payWithHardLease("1", Mono.<String>never().doOnCancel(cancelled::countDown)))
@@ -575,6 +579,7 @@ class PublisherExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsRenewedWhileTheSubscriptionLasts() {
 		Disposable running = this.orders.payBriefly("1", Mono.never()).subscribe();
 		awaitRunning();
@@ -587,6 +592,7 @@ class PublisherExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void releaseWithoutAnAnswerDelaysTheEndButNotForEver() {
 		this.instances.store.withholdAnswersToReleases();
 		StepVerifier.create(this.orders.pay("1", Mono.just("paid")))

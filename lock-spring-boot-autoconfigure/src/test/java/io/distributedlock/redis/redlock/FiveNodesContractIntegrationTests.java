@@ -12,6 +12,7 @@ import org.junit.jupiter.api.TestInstance;
  * The contracts hold on a quorum of five nodes.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("full")
 class FiveNodesContractIntegrationTests {
 
 	@AutoClose
@@ -37,7 +38,6 @@ class FiveNodesContractIntegrationTests {
 	}
 
 	@Nested
-	@Tag("full")
 	class Operations extends AbstractLockOperationsContract {
 
 		@Override

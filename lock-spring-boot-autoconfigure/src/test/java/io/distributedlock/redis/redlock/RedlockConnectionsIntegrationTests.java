@@ -113,7 +113,6 @@ class RedlockConnectionsIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void documentedUserHasExactlyThePermissionsThatLocksNeed() throws IOException {
 		String[] user = documentedUser();
 		this.nodes.forEach((node) -> {

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -156,6 +157,7 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void redlockOfAnotherProgramAndOursExcludeEachOther() {
 		this.nodes.all().forEach((node) -> node.cli("SET", "lock:{42}", "x", "NX", "PX", "1000"));
 		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> this.template.acquire(SPEC))
@@ -187,6 +189,7 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void forgottenScriptsAreSentToTheNodesAgain() {
 		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofSeconds(2)));
 		this.nodes.all().forEach((node) -> node.cli("SCRIPT", "FLUSH"));
@@ -223,6 +226,7 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void tokensRiseAfterTheClockOfAnInstanceWasAheadOnce() {
 		AtomicLong ahead = new AtomicLong();
 		RedlockSettings settings = new RedlockSettings("lock:", Duration.ofMillis(500), Duration.ofSeconds(2),
@@ -293,6 +297,7 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void clockSkewOfTheNodesIsMeasuredAndCausesAWarningIfTooHigh(CapturedOutput output) {
 		WallClock system = WallClock.system();
 		RedlockLockStore late = store(() -> system.micros() - 7_000_000);
@@ -313,6 +318,7 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void storeKnowsTheStatesOfItsNodesAndTheMargin() {
 		assertThat(this.store.quorumMargin()).isEqualTo(1);
 		await().untilAsserted(() -> assertThat(this.store.nodes()).hasSize(3).allSatisfy((node) -> {
@@ -377,6 +383,7 @@ class RedlockLockStoreIntegrationTests {
 	 * from its own question, which is later than the start of the lease.
 	 */
 	@Test
+	@Tag("full")
 	void grantAnswersOnlyTheQuestionAskedBeforeTheLeaseBegan() throws Exception {
 		LeaseRequest request = new LeaseRequest("42", "test@host/1:random#1", Duration.ofSeconds(10));
 		this.nodes.proxy(1).delayReplies(Duration.ofMillis(200));
@@ -437,6 +444,7 @@ class RedlockLockStoreIntegrationTests {
 	 * one second right after it.
 	 */
 	@Test
+	@Tag("full")
 	void restartedNodeWaitsForTheLongestTimeToLiveEvenIfItsUptimeIsRoundedUp() {
 		RedlockLockStore forgetful = this.nodes.proxiedStore(RedlockServers.forgetful(Duration.ofSeconds(2)));
 		LockTemplate other = RedlockServers.template(forgetful);
@@ -469,6 +477,7 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void storeWorksAfterAStartWithoutAnyNode() {
 		this.template.stop();
 		this.nodes.all().forEach(RedisServerProcess::kill);
@@ -481,6 +490,7 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waiterIsToldEvenIfOneNodeDoesNotPublish() throws Exception {
 		LockTemplate other = RedlockServers.template(this.nodes.store());
 		try {

@@ -193,7 +193,6 @@ class RedlockOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void leaseIsLostInTimeWithoutAMajority() {
 		LockLease lease = this.here.acquire(PATIENT.withTtl(Duration.ofSeconds(1)));
 		for (int i = 0; i < 3; i++) {
@@ -206,7 +205,6 @@ class RedlockOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void lateVotesAreGivenBack() {
 		for (int i = 0; i < 3; i++) {
 			this.nodes.proxy(i).freeze();
@@ -219,7 +217,6 @@ class RedlockOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void votesWithLostRepliesAreGivenBackAfterAReconnection() {
 		for (int i = 0; i < 3; i++) {
 			this.nodes.proxy(i)
@@ -234,7 +231,6 @@ class RedlockOutageIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void lockIsReleasedOnAnUnreachableNodeWhenItIsBack() {
 		LockLease lease = this.here.acquire(PATIENT);
 		// A majority has granted the lock; the other nodes may follow later

@@ -110,7 +110,6 @@ class RedlockRecoveryIntegrationTests {
 	 * had it.
 	 */
 	@Test
-	@Tag("representative")
 	void nodeThatHasLostTheLockDoesNotVoteForASecondHolder() {
 		awaitAllUp();
 		LockLease lease = acquireOnTheFirstThree();

@@ -263,7 +263,6 @@ class RedlockWaitersIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void forgedHintsOnlyCauseQuestions() {
 		LeaseRequest holder = request("holder");
 		await(this.store.acquire(holder, true));
@@ -355,7 +354,8 @@ class RedlockWaitersIntegrationTests {
 						RedlockWaitersIntegrationTests.this.turns.add(owner);
 					}
 					else if (reply instanceof Busy busy && busy.queued() && busy.remaining().toSeconds() == 0) {
-						// The store reports a hint that arrives during a request in this way
+						// The store reports a hint that arrives during a request in this
+						// way
 						hinted(owner);
 					}
 				});

@@ -54,6 +54,7 @@ class ThreeNodesContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class ScheduledJobs extends AbstractJobsContract {
 
 		@Override
@@ -79,6 +80,7 @@ class ThreeNodesContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class SharedStore extends AbstractSharedLockStoreContract {
 
 		@Override
@@ -166,6 +168,7 @@ class ThreeNodesContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class ForeignContent extends AbstractForeignContentContract {
 
 		@Override
@@ -219,6 +222,7 @@ class ThreeNodesContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class LockTokens extends AbstractLockTokenContract {
 
 		@Override

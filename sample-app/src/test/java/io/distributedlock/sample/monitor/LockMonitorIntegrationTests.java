@@ -15,6 +15,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.sample.EventStream;
 import io.distributedlock.sample.SampleApplication;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -37,6 +38,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Timeout(120)
+@Tag("full")
 class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 
 	private static final String NASTY = "a \"b\" </td><script>alert(1)</script>\n\u202eé/{}";
@@ -114,6 +116,7 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void anyKeyCanBeReleased() {
 		LockLease lease = this.locks.acquireAsync(LockSpec.ofKey(NASTY)).join();
 		assertThat(release("::" + NASTY).getStatusCode().value()).isEqualTo(200);
@@ -159,6 +162,7 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void jobThatIsRunByHandAppearsInTheEndpoint() {
 		assertThat(send(HttpMethod.POST, "/jobs/stock-check").getStatusCode().value()).isEqualTo(204);
 		String jobs = send(HttpMethod.GET, "/actuator/locks?scope=jobs").getBody();

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -22,6 +23,7 @@ class RedisPortTests {
 	}
 
 	@Test
+	@Tag("full")
 	void findsNothingOnAFreePortEvenIfItConnectsToItself() throws IOException {
 		FakeService service = new FakeService("");
 		service.close();
@@ -51,6 +53,7 @@ class RedisPortTests {
 	}
 
 	@Test
+	@Tag("full")
 	void doesNotWaitLongForAServiceThatIsSilent() throws IOException {
 		try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getByName(RedisPort.HOST))) {
 			RedisPort port = new RedisPort(silent.getLocalPort());

@@ -8,6 +8,7 @@ import io.distributedlock.sample.stock.StockRepository;
 import io.distributedlock.test.AutoConfigureTestLocks;
 import io.distributedlock.test.Simulation;
 import io.distributedlock.test.TestLocks;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -55,6 +56,7 @@ class ReportServiceTests {
 	}
 
 	@Test
+	@Tag("full")
 	void doesNotWriteTheReportWithoutKnowingWhetherAnotherInstanceDoes() {
 		try (Simulation outage = this.locks.outage()) {
 			assertThat(outage).isNotNull();

@@ -29,6 +29,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -122,6 +123,7 @@ class ShopApplicationIntegrationTests {
 	@ParameterizedTest
 	@CsvSource({ "after-read, 50", "entity, 50", "in-transaction, 50", "twice, 25", "with-operations, 50",
 			"by-query, 50" })
+	@Tag("full")
 	void fiftySalesLeaveFifty(String way, int requests, CapturedOutput output) throws Exception {
 		int logged = output.length();
 		concurrently(requests, () -> post(this.application, way));
@@ -138,6 +140,7 @@ class ShopApplicationIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "in-transaction", "after-read" })
+	@Tag("full")
 	void requestsWithAndWithoutAConnectionAllSucceed(String way) throws Exception {
 		assertMixedSales(way, this.application);
 	}
@@ -166,6 +169,7 @@ class ShopApplicationIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void waitingRequestReturnsItsIdleConnectionToTheHolder() throws Exception {
 		LockTemplate locks = this.application.getBean(LockTemplate.class);
 		List<Future<String>> sales = new ArrayList<>();
@@ -196,6 +200,7 @@ class ShopApplicationIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "evict", "put" })
+	@Tag("full")
 	void cachedBalanceCountsEachIncrement(String way) throws Exception {
 		Balances balances = this.application.getBean(Balances.class);
 		ObjIntConsumer<String> save = way.equals("put") ? balances::saveAndPut : balances::saveAndEvict;
@@ -209,6 +214,7 @@ class ShopApplicationIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void missingValueIsLoadedOnce() throws Exception {
 		assertLoadedOnce("apple", this.application);
 	}

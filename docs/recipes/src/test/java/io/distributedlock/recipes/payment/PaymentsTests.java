@@ -7,6 +7,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -21,8 +22,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Counts the money after many payments at the same time.
  */
-@SpringBootTest(webEnvironment = SpringBootTest.WebEnvironment.NONE, properties = { "distributed-lock.store=memory",
-		"distributed-lock.wait-time=60s", "spring.datasource.generate-unique-name=true" })
+@SpringBootTest(webEnvironment = SpringBootTest.WebEnvironment.NONE,
+		properties = { "distributed-lock.store=memory", "distributed-lock.wait-time=60s",
+				"spring.datasource.generate-unique-name=true" })
+@Tag("full")
 class PaymentsTests {
 
 	private static final int THREADS = 8;

@@ -4,6 +4,7 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
@@ -27,6 +28,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests what a web client sees of a busy lock.
  */
+@Tag("full")
 class BusyLocksTests {
 
 	@ParameterizedTest

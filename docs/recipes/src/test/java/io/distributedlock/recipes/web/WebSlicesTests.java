@@ -5,6 +5,7 @@ import java.time.Duration;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -30,6 +31,7 @@ import static org.springframework.test.web.servlet.result.MockMvcResultMatchers.
  * Tests that {@code distributed-lock.web.busy-status} applies in the test slices, which
  * have no locks.
  */
+@Tag("full")
 class WebSlicesTests {
 
 	private static final String BUSY_STATUS = "distributed-lock.web.busy-status=423";
