@@ -91,7 +91,8 @@
 		<argLine />
 		<chaos.duration>8s</chaos.duration>
 		<chaos.seed>1</chaos.seed>
-		<failsafe.excluded-groups>faults | (full &amp; !representative) | models | soak</failsafe.excluded-groups>
+		<!-- The plain build runs its integration tests with the unit tests, in processes that have loaded Spring already -->
+		<failsafe.skip>true</failsafe.skip>
 		<jacoco.line.floor>0.00</jacoco.line.floor>
 		<javac.lint>-Xlint:all,-classfile,-processing,-serial,-try</javac.lint>
 		<!-- Tests provoke thousands of warnings, which would hide a failure on the console -->
@@ -100,8 +101,10 @@
 		<release.dry-run>true</release.dry-run>
 		<spring-boot.aot.skip>true</spring-boot.aot.skip>
 		<spring-boot.run.skip>true</spring-boot.run.skip>
-		<!-- Test processes at a time. Some tests wait while others compute -->
-		<test.forks>4</test.forks>
+		<surefire.excluded-tests>**/upgrade/*</surefire.excluded-tests>
+		<test.excluded-groups>faults | (full &amp; !representative) | models | soak</test.excluded-groups>
+		<!-- Test processes at a time -->
+		<test.forks>2</test.forks>
 		<unit-test.forks>1</unit-test.forks>
 		<!-- A long garbage collection ends the short leases of tests. So the young generation is small, and all else has room -->
 		<test.memory>-XX:+UseSerialGC -Xms640m -Xmn24m -XX:MaxTenuringThreshold=1 -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=512m</test.memory>
@@ -208,6 +211,11 @@
 		<pluginManagement>
 			<plugins>
 				<plugin>
+					<groupId>io.spring.javaformat</groupId>
+					<artifactId>spring-javaformat-maven-plugin</artifactId>
+					<version>${spring-javaformat.version}</version>
+				</plugin>
+				<plugin>
 					<groupId>org.apache.maven.plugins</groupId>
 					<artifactId>maven-clean-plugin</artifactId>
 					<version>${maven-clean-plugin.version}</version>
@@ -270,7 +278,7 @@
 						<!-- The longest classes come last in the alphabet -->
 						<runOrder>reversealphabetical</runOrder>
 						<classesDirectory>${project.build.outputDirectory}</classesDirectory>
-						<excludedGroups>${failsafe.excluded-groups}</excludedGroups>
+						<excludedGroups>${test.excluded-groups}</excludedGroups>
 						<includes>
 							<include>**/*IntegrationTests.java</include>
 						</includes>
@@ -291,6 +299,9 @@
 								<goal>integration-test</goal>
 								<goal>verify</goal>
 							</goals>
+							<configuration>
+								<skip>${failsafe.skip}</skip>
+							</configuration>
 						</execution>
 					</executions>
 				</plugin>
@@ -338,13 +349,14 @@
 					<configuration>
 						<argLine>@{argLine} ${test.jvm}</argLine>
 						<forkCount>${unit-test.forks}</forkCount>
+						<excludedGroups>${test.excluded-groups}</excludedGroups>
 						<!-- The longest class, the contracts in memory, must not start last -->
 						<runOrder>reversealphabetical</runOrder>
 						<includes>
 							<include>**/*Tests.java</include>
 						</includes>
 						<excludes>
-							<exclude>**/*IntegrationTests.java</exclude>
+							<exclude>${surefire.excluded-tests}</exclude>
 							<exclude>**/Abstract*.java</exclude>
 							<exclude>**/*$*</exclude>
 						</excludes>
@@ -418,6 +430,90 @@
 				<plugins>
 					<plugin>
 						<groupId>org.apache.maven.plugins</groupId>
+						<artifactId>maven-enforcer-plugin</artifactId>
+						<version>${maven-enforcer-plugin.version}</version>
+						<executions>
+							<execution>
+								<id>enforce</id>
+								<phase>process-test-classes</phase>
+								<goals>
+									<goal>enforce</goal>
+								</goals>
+								<configuration>
+									<rules>
+										<requireJavaVersion>
+											<version>[17,)</version>
+										</requireJavaVersion>
+										<requireMavenVersion>
+											<version>[3.8,)</version>
+										</requireMavenVersion>
+										<banDuplicatePomDependencyVersions />
+										<dependencyConvergence />
+									</rules>
+								</configuration>
+							</execution>
+						</executions>
+					</plugin>
+				</plugins>
+			</build>
+		</profile>
+		<profile>
+			<!-- "-Dtest=SomeTests": runs these tests only, unit or integration tests, and builds what they need -->
+			<id>certain-tests</id>
+			<activation>
+				<property>
+					<name>test</name>
+				</property>
+			</activation>
+			<properties>
+				<kotlin.compiler.incremental>true</kotlin.compiler.incremental>
+				<maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
+				<mdep.skip>true</mdep.skip>
+				<skipITs>true</skipITs>
+				<spring-boot.repackage.skip>true</spring-boot.repackage.skip>
+				<test.excluded-groups />
+			</properties>
+		</profile>
+		<profile>
+			<id>chaos</id>
+			<properties>
+				<chaos.duration>15m</chaos.duration>
+				<chaos.seed>0</chaos.seed>
+				<failsafe.skip>false</failsafe.skip>
+				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<test.excluded-groups>faults | models | soak</test.excluded-groups>
+				<failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
+				<it.test>FaultCampaignIntegrationTests</it.test>
+				<surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
+				<test>HistoryCheckerTests</test>
+				<test.forks>1</test.forks>
+			</properties>
+		</profile>
+		<profile>
+			<id>faults</id>
+			<properties>
+				<failsafe.skip>false</failsafe.skip>
+				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<test.excluded-groups>models | soak</test.excluded-groups>
+				<spring-boot.aot.skip>false</spring-boot.aot.skip>
+				<test.forks>1</test.forks>
+			</properties>
+		</profile>
+		<profile>
+			<!-- Every test that needs neither a quiet machine nor hours, and the slow checks -->
+			<id>full</id>
+			<properties>
+				<failsafe.skip>false</failsafe.skip>
+				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<test.excluded-groups>faults | models | soak</test.excluded-groups>
+				<spring-boot.aot.skip>false</spring-boot.aot.skip>
+				<!-- Many of these tests wait while others compute -->
+				<test.forks>4</test.forks>
+			</properties>
+			<build>
+				<plugins>
+					<plugin>
+						<groupId>org.apache.maven.plugins</groupId>
 						<artifactId>maven-compiler-plugin</artifactId>
 						<executions>
 							<execution>
@@ -447,45 +543,6 @@
 										</path>
 									</annotationProcessorPaths>
 								</configuration>
-							</execution>
-						</executions>
-					</plugin>
-					<plugin>
-						<groupId>org.apache.maven.plugins</groupId>
-						<artifactId>maven-enforcer-plugin</artifactId>
-						<version>${maven-enforcer-plugin.version}</version>
-						<executions>
-							<execution>
-								<id>enforce</id>
-								<phase>process-test-classes</phase>
-								<goals>
-									<goal>enforce</goal>
-								</goals>
-								<configuration>
-									<rules>
-										<requireJavaVersion>
-											<version>[17,)</version>
-										</requireJavaVersion>
-										<requireMavenVersion>
-											<version>[3.8,)</version>
-										</requireMavenVersion>
-										<banDuplicatePomDependencyVersions />
-										<dependencyConvergence />
-									</rules>
-								</configuration>
-							</execution>
-						</executions>
-					</plugin>
-					<plugin>
-						<groupId>io.spring.javaformat</groupId>
-						<artifactId>spring-javaformat-maven-plugin</artifactId>
-						<version>${spring-javaformat.version}</version>
-						<executions>
-							<execution>
-								<phase>process-test-classes</phase>
-								<goals>
-									<goal>validate</goal>
-								</goals>
 							</execution>
 						</executions>
 					</plugin>
@@ -539,55 +596,11 @@
 			</build>
 		</profile>
 		<profile>
-			<!-- "-Dtest=SomeTests": runs these tests only, unit or integration tests, and builds what they need -->
-			<id>certain-tests</id>
-			<activation>
-				<property>
-					<name>test</name>
-				</property>
-			</activation>
-			<properties>
-				<kotlin.compiler.incremental>true</kotlin.compiler.incremental>
-				<maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
-				<mdep.skip>true</mdep.skip>
-				<skipITs>true</skipITs>
-				<spring-boot.repackage.skip>true</spring-boot.repackage.skip>
-			</properties>
-		</profile>
-		<profile>
-			<id>chaos</id>
-			<properties>
-				<chaos.duration>15m</chaos.duration>
-				<chaos.seed>0</chaos.seed>
-				<failsafe.excluded-groups>faults | models | soak</failsafe.excluded-groups>
-				<failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
-				<it.test>FaultCampaignIntegrationTests</it.test>
-				<jacoco.skip>true</jacoco.skip>
-				<surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
-				<test>HistoryCheckerTests</test>
-				<test.forks>1</test.forks>
-			</properties>
-		</profile>
-		<profile>
-			<id>faults</id>
-			<properties>
-				<failsafe.excluded-groups>models | soak</failsafe.excluded-groups>
-				<spring-boot.aot.skip>false</spring-boot.aot.skip>
-				<test.forks>1</test.forks>
-			</properties>
-		</profile>
-		<profile>
-			<!-- Every test that needs neither a quiet machine nor hours -->
-			<id>full</id>
-			<properties>
-				<failsafe.excluded-groups>faults | models | soak</failsafe.excluded-groups>
-				<spring-boot.aot.skip>false</spring-boot.aot.skip>
-			</properties>
-		</profile>
-		<profile>
 			<id>models</id>
 			<properties>
-				<failsafe.excluded-groups>faults | soak</failsafe.excluded-groups>
+				<failsafe.skip>false</failsafe.skip>
+				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<test.excluded-groups>faults | soak</test.excluded-groups>
 				<spring-boot.aot.skip>false</spring-boot.aot.skip>
 			</properties>
 		</profile>
@@ -727,10 +740,11 @@
 		<profile>
 			<id>soak</id>
 			<properties>
-				<failsafe.excluded-groups>faults | models</failsafe.excluded-groups>
+				<failsafe.skip>false</failsafe.skip>
+				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<test.excluded-groups>faults | models</test.excluded-groups>
 				<failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
 				<it.test>SoakIntegrationTests</it.test>
-				<jacoco.skip>true</jacoco.skip>
 				<surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
 				<test>HistoryCheckerTests</test>
 				<test.forks>1</test.forks>

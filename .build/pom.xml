@@ -12,7 +12,7 @@
 	<packaging>pom</packaging>
 
 	<name>Lock Style Check</name>
-	<description>Runs Checkstyle on all modules. It depends on none of them, so it runs while the library compiles</description>
+	<description>Checks the format and style of all modules. It depends on none of them, so it runs while the library compiles</description>
 
 	<properties>
 		<jacoco.skip>true</jacoco.skip>
@@ -24,43 +24,74 @@
 	<build>
 		<plugins>
 			<plugin>
-				<groupId>org.apache.maven.plugins</groupId>
-				<artifactId>maven-checkstyle-plugin</artifactId>
-				<version>${maven-checkstyle-plugin.version}</version>
-				<dependencies>
-					<dependency>
-						<groupId>com.puppycrawl.tools</groupId>
-						<artifactId>checkstyle</artifactId>
-						<version>${checkstyle.version}</version>
-					</dependency>
-					<dependency>
-						<groupId>io.spring.javaformat</groupId>
-						<artifactId>spring-javaformat-checkstyle</artifactId>
-						<version>${spring-javaformat.version}</version>
-					</dependency>
-				</dependencies>
+				<groupId>io.spring.javaformat</groupId>
+				<artifactId>spring-javaformat-maven-plugin</artifactId>
 				<executions>
 					<execution>
-						<id>check-style</id>
+						<id>check-format</id>
 						<phase>process-test-classes</phase>
 						<goals>
-							<goal>check</goal>
+							<goal>validate</goal>
 						</goals>
 						<configuration>
-							<configLocation>${project.basedir}/checkstyle/checkstyle.xml</configLocation>
-							<suppressionsLocation>${project.basedir}/checkstyle/suppressions.xml</suppressionsLocation>
 							<sourceDirectories>
 								<sourceDirectory>${maven.multiModuleProjectDirectory}</sourceDirectory>
 							</sourceDirectories>
-							<includes>**/src/*/java/**/*.java,**/src/**/*.properties,.ci/**/*.java</includes>
-							<excludes>**/target/**</excludes>
-							<includeResources>false</includeResources>
-							<violationSeverity>warning</violationSeverity>
+							<includes>**/src/*/java/**/*.java</includes>
+							<excludes>**/target/**,.ci/**</excludes>
 						</configuration>
 					</execution>
 				</executions>
 			</plugin>
 		</plugins>
 	</build>
+
+	<profiles>
+		<profile>
+			<!-- Checkstyle takes longer than the compilation of the library -->
+			<id>full</id>
+			<build>
+				<plugins>
+					<plugin>
+						<groupId>org.apache.maven.plugins</groupId>
+						<artifactId>maven-checkstyle-plugin</artifactId>
+						<version>${maven-checkstyle-plugin.version}</version>
+						<dependencies>
+							<dependency>
+								<groupId>com.puppycrawl.tools</groupId>
+								<artifactId>checkstyle</artifactId>
+								<version>${checkstyle.version}</version>
+							</dependency>
+							<dependency>
+								<groupId>io.spring.javaformat</groupId>
+								<artifactId>spring-javaformat-checkstyle</artifactId>
+								<version>${spring-javaformat.version}</version>
+							</dependency>
+						</dependencies>
+						<executions>
+							<execution>
+								<id>check-style</id>
+								<phase>process-test-classes</phase>
+								<goals>
+									<goal>check</goal>
+								</goals>
+								<configuration>
+									<configLocation>${project.basedir}/checkstyle/checkstyle.xml</configLocation>
+									<suppressionsLocation>${project.basedir}/checkstyle/suppressions.xml</suppressionsLocation>
+									<sourceDirectories>
+										<sourceDirectory>${maven.multiModuleProjectDirectory}</sourceDirectory>
+									</sourceDirectories>
+									<includes>**/src/*/java/**/*.java,**/src/**/*.properties,.ci/**/*.java</includes>
+									<excludes>**/target/**</excludes>
+									<includeResources>false</includeResources>
+									<violationSeverity>warning</violationSeverity>
+								</configuration>
+							</execution>
+						</executions>
+					</plugin>
+				</plugins>
+			</build>
+		</profile>
+	</profiles>
 
 </project>

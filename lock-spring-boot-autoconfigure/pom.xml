@@ -15,7 +15,7 @@
 
 	<properties>
 		<jacoco.line.floor>0.93</jacoco.line.floor>
-		<unit-test.forks>4</unit-test.forks>
+		<unit-test.forks>${test.forks}</unit-test.forks>
 	</properties>
 
 	<dependencies>

@@ -30,7 +30,7 @@ jobs:
       - name: Inject random faults
         run: >
           mvn -B -ntp verify -Pchaos,-checks -pl lock-spring-boot-autoconfigure -Dchaos.seed="$SEED"
-          -Dit.test=${{ matrix.tests }} -Dfailsafe.excluded-groups=soak -Dfailsafe.failIfNoSpecifiedTests=true
+          -Dit.test=${{ matrix.tests }} -Dtest.excluded-groups=soak -Dfailsafe.failIfNoSpecifiedTests=true
         env:
           # Each run has a new id, and keeps it when it is repeated
           SEED: ${{ inputs.seed || github.run_id }}
