@@ -15,6 +15,7 @@ import javax.sql.DataSource;
 
 import io.distributedlock.LockedSection;
 import io.distributedlock.transaction.hibernate.HibernateContext;
+import io.distributedlock.transaction.hibernate.HibernateLinkage;
 import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
 import org.aopalliance.intercept.MethodInvocation;
@@ -51,6 +52,9 @@ final class PersistenceContexts {
 		this.settings = settings;
 		this.reports = reports;
 		this.arguments = new EntityArguments(beans);
+		if (HIBERNATE_PRESENT && settings.reloadEntities()) {
+			HibernateLinkage.check();
+		}
 	}
 
 	/**
@@ -119,15 +123,6 @@ final class PersistenceContexts {
 	}
 
 	/**
-	 * Return whether the thread's transaction belongs to Hibernate, and its writes to
-	 * entities are checked against the latest data.
-	 */
-	boolean guardsTransaction() {
-		return this.settings.reloadEntities() && this.settings.guardUpdates() && !this.settings.refuse()
-				&& ofHibernate().keySet().stream().anyMatch(HibernateContext::isInTransaction);
-	}
-
-	/**
 	 * Let the contexts of the thread watch the code of a call.
 	 * @param snapshot whether the thread reads from a snapshot
 	 * @return what to run at the end of the code, or null
@@ -160,19 +155,6 @@ final class PersistenceContexts {
 							ex);
 		}
 		return ends.isEmpty() ? null : () -> ends.forEach(Runnable::run);
-	}
-
-	/**
-	 * Return a sentence to append to a report that names the type of an entity in the
-	 * contexts, or an empty text.
-	 */
-	String describeEntities() {
-		return ofHibernate().keySet()
-			.stream()
-			.flatMap((context) -> context.entityTypes().stream())
-			.findFirst()
-			.map(" The caller has read entities such as %s."::formatted)
-			.orElse("");
 	}
 
 	/**

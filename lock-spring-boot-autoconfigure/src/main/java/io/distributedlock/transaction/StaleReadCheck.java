@@ -39,7 +39,7 @@ final class StaleReadCheck {
 	private static final String TRANSACTION_REMEDY = "Begin the transaction inside the lock, with @Transactional on the "
 			+ "locked method and not on its callers, or give the locked method a transaction of its own (REQUIRES_NEW).";
 
-	static final String SNAPSHOT = "the caller has a transaction in which each read returns the data as of the "
+	private static final String SNAPSHOT = "the caller has a transaction in which each read returns the data as of the "
 			+ "first read, without the changes of the last holder. " + TRANSACTION_REMEDY;
 
 	private final @Nullable Snapshots snapshots = JDBC_PRESENT ? new Snapshots() : null;
@@ -72,6 +72,9 @@ final class StaleReadCheck {
 		if (problem != null) {
 			this.reports.report(new Acquisition(List.of(spec), call), problem);
 		}
+		else if (transactional && hasOtherSnapshot(ThreadResources.all(), TransactionLocks.isolationLevel())) {
+			this.reports.reportWithoutRefusing(new Acquisition(List.of(spec), call), SNAPSHOT);
+		}
 	}
 
 	/**
@@ -82,6 +85,20 @@ final class StaleReadCheck {
 		if (isSnapshot(transaction)) {
 			this.reports.report(new Acquisition(List.of(spec), null), SNAPSHOT);
 		}
+		else if (hasOtherSnapshot(transaction.getResources(), null)) {
+			this.reports.reportWithoutRefusing(new Acquisition(List.of(spec), null), SNAPSHOT);
+		}
+	}
+
+	/**
+	 * Return whether a transaction that is not one of JDBC or R2DBC reads from a
+	 * snapshot, as all those of MongoDB do. They are never refused, because applications
+	 * that have asked for refusals run with them.
+	 */
+	private static boolean hasOtherSnapshot(Map<Object, Object> resources, @Nullable Integer isolation) {
+		return (isolation != null && isSnapshot(isolation)) || resources.values()
+			.stream()
+			.anyMatch((resource) -> resource.getClass().getName().endsWith("MongoResourceHolder"));
 	}
 
 	private @Nullable String findProblem(boolean transactional) {
@@ -91,9 +108,8 @@ final class StaleReadCheck {
 					+ "data as of the first read, without the changes of the last holder. "
 					+ "Set 'spring.jpa.open-in-view' to false.";
 		}
-		// Hibernate's context warns only if the locked code reads from the snapshot
-		if (transactional && hasSnapshot(true) && (this.contexts == null || !this.contexts.guardsTransaction())) {
-			return SNAPSHOT + ((this.contexts != null) ? this.contexts.describeEntities() : "");
+		if (transactional && hasSnapshot(true)) {
+			return SNAPSHOT;
 		}
 		if (transactional && MYBATIS_PRESENT && MyBatisSessions.keepResults(resources)) {
 			return "the caller has a transaction in which MyBatis returns the first result of each query again, "

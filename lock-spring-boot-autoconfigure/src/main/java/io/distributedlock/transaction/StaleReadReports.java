@@ -49,15 +49,32 @@ final class StaleReadReports {
 	}
 
 	void reportWithoutRefusing(Acquisition acquisition, String problem) {
-		MethodInvocation call = acquisition.call();
-		boolean first = (call != null)
-				? this.byMethod.isFirst(
-						List.of(call.getMethod(), Objects.requireNonNullElse(call.getThis(), this).getClass(), problem))
-				: this.byName.isFirst(List.of(acquisition.first().name(), problem));
-		if (first) {
+		if (isFirst(acquisition, problem)) {
 			logger.warn("Lock %s protects no data that was read before it: %s This is reported once for each %s."
-				.formatted(acquisition.describe(), problem, (call != null) ? "method" : "lock name"));
+				.formatted(acquisition.describe(), problem, scope(acquisition)));
 		}
+	}
+
+	void warnOfCost(Acquisition acquisition) {
+		if (isFirst(acquisition, "cost")) {
+			logger.warn(("Lock %s is taken again and again in a large persistence context. Each lock checks all its "
+					+ "entities for changes, so the time grows with the square of their number. Read and change them "
+					+ "in small transactions, or flush and clear the EntityManager after each batch. "
+					+ "This is reported once for each %s.")
+				.formatted(acquisition.describe(), scope(acquisition)));
+		}
+	}
+
+	private boolean isFirst(Acquisition acquisition, String topic) {
+		MethodInvocation call = acquisition.call();
+		return (call != null)
+				? this.byMethod.isFirst(
+						List.of(call.getMethod(), Objects.requireNonNullElse(call.getThis(), this).getClass(), topic))
+				: this.byName.isFirst(List.of(acquisition.first().name(), topic));
+	}
+
+	private static String scope(Acquisition acquisition) {
+		return (acquisition.call() != null) ? "method" : "lock name";
 	}
 
 }

@@ -46,6 +46,8 @@ import org.hibernate.annotations.DynamicUpdate;
 import org.hibernate.annotations.Fetch;
 import org.hibernate.annotations.FetchMode;
 import org.hibernate.annotations.Immutable;
+import org.hibernate.annotations.OptimisticLockType;
+import org.hibernate.annotations.OptimisticLocking;
 import org.hibernate.annotations.SQLSelect;
 
 import org.springframework.util.Assert;
@@ -239,6 +241,18 @@ final class Baskets {
 		@JoinColumn(name = "account", nullable = false)
 		@OrderColumn
 		List<Booking> bookings = new ArrayList<>();
+
+	}
+
+	@Entity(name = "Ticket")
+	@DynamicUpdate
+	@OptimisticLocking(type = OptimisticLockType.DIRTY)
+	static class Ticket {
+
+		@Id
+		long id;
+
+		boolean approved;
 
 	}
 

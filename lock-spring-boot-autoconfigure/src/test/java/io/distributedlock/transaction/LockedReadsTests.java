@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.integration.DistributedLockRegistry;
@@ -17,12 +19,15 @@ import io.distributedlock.transaction.Baskets.Rate;
 import io.distributedlock.transaction.Baskets.Shelf;
 import io.distributedlock.transaction.Baskets.Size;
 import jakarta.persistence.Entity;
+import jakarta.persistence.EntityGraph;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
 import jakarta.persistence.LockModeType;
+import jakarta.persistence.TypedQuery;
 import org.hibernate.Hibernate;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.test.system.CapturedOutput;
@@ -165,17 +170,85 @@ class LockedReadsTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void reportsAnOutdatedEntityThatAQueryCannotRefresh(CapturedOutput output) {
+	void queryRefreshesCollectionsAsFindDoes(CapturedOutput output) {
+		List<Supplier<TypedQuery<Basket>>> queries = List.of(() -> baskets("from Basket"),
+				() -> baskets("from Basket b left join fetch b.lines"), () -> {
+					EntityGraph<Basket> graph = this.entities.createEntityGraph(Basket.class);
+					graph.addAttributeNodes("lines");
+					return baskets("from Basket where id in (1, 2)").setHint("jakarta.persistence.fetchgraph", graph);
+				});
+		for (Supplier<TypedQuery<Basket>> query : queries) {
+			for (String write : List.of("", "; update Basket set total = 50",
+					"; insert into Basket (id, total) values (2, 0)")) {
+				fillTables();
+				inTransaction(() -> {
+					baskets("from Basket").getResultList().forEach((basket) -> Hibernate.initialize(basket.lines));
+					commit("update Line set amount = 9 where id = 1; insert into Line (id, amount, basket_id) values (3, 5, 1)"
+							+ write);
+					inLock(() -> assertThat(query.get().getResultList()).filteredOn((basket) -> basket.id == 1)
+						.flatExtracting((basket) -> basket.lines)
+						.extracting((line) -> line.amount)
+						.containsExactlyInAnyOrder(9, 2, 5));
+					assertThat(queriesOf(this.entities::flush)).isZero();
+				});
+			}
+		}
+		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void queryThatFiltersACollectionGetsItsCurrentMatches(CapturedOutput output) {
+		String small = "select b from Basket b join fetch b.lines l where l.amount < 2";
+		for (String first : List.of(small, "from Basket b join fetch b.lines")) {
+			fillTables();
+			inTransaction(() -> {
+				Basket basket = baskets(first).getSingleResult();
+				List<Line> before = List.copyOf(basket.lines);
+				commit("insert into Line (id, amount, basket_id) values (3, 1, 1), (4, 7, 1)");
+				inLock(() -> baskets(small).getSingleResult().lines.forEach((line) -> line.amount += 10));
+				assertThat(basket.lines).containsExactlyElementsOf(before);
+			});
+			assertThat(column("select amount from Line order by id")).containsExactly("11", "2", "11", "7");
+		}
+		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void filterOfAQueryLeavesACurrentCollectionWhole() {
 		inTransaction(() -> {
 			Hibernate.initialize(this.entities.find(Basket.class, 1L).lines);
-			commit("update Basket set total = 50; insert into Line (id, amount, basket_id) values (3, 5, 1)");
-			inLock(() -> {
-				Basket basket = this.entities.createQuery("from Basket", Basket.class).getSingleResult();
-				assertThat(output).contains("Baskets$Basket was read before the lock", "by its id");
-				assertThat(this.entities.find(Basket.class, 1L).total).isEqualTo(50);
-				assertThat(basket.lines).hasSize(3);
-			});
+			inLock(() -> assertThat(baskets(FIRST_LINE_ONLY).getSingleResult().lines).hasSize(2));
 		});
+	}
+
+	@Test
+	void queryRefreshesTheChildrenOfAnEntityThatTheKeyNames() {
+		inTransaction(() -> {
+			Hibernate.initialize(this.entities.find(Basket.class, 1L).lines);
+			commit("update Line set amount = 9");
+			this.locks.execute(LockSpec.of("basket", 1),
+					(lease) -> assertThat(baskets("from Basket").getSingleResult().lines)
+						.allMatch((line) -> line.amount == 9));
+		});
+	}
+
+	@Test
+	void removalFromElementsThatAReloadHasReplacedFails() {
+		Consumer<String> removeFirst = (write) -> inTransaction(
+				() -> this.entities.find(Basket.class, 1L).lines.removeIf((line) -> {
+					commit(write);
+					inLock(() -> this.entities.find(Basket.class, 1L));
+					return line.id == 1;
+				}));
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> removeFirst.accept("delete from Line where id = 2"))
+			.withMessageContainingAll("Baskets$Basket", "'lines'", "removeIf");
+		removeFirst.accept("merge into Line (id, amount, basket_id) values (3, 3, 1)");
+		assertThat(column("select id from Line")).containsExactly("3");
+	}
+
+	private TypedQuery<Basket> baskets(String query) {
+		return this.entities.createQuery(query, Basket.class);
 	}
 
 	@Test
@@ -320,6 +393,22 @@ class LockedReadsTests extends AbstractJpaTests {
 		});
 		assertThat(column("select distinct stock from Item")).containsExactly("98");
 		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	@Tag("full")
+	void warnsOnceOfManyLocksInALargeContext(CapturedOutput output) {
+		commit("insert into Item (id, stock) select x, 100 from system_range(2, 1000)");
+		IntConsumer job = (size) -> inTransaction(() -> this.entities.createQuery("from Item", Item.class)
+			.setMaxResults(size)
+			.getResultList()
+			.subList(0, 120)
+			.forEach((item) -> this.locks.execute(LockSpec.of("item", item.id), (lease) -> item.stock--)));
+		job.accept(500);
+		assertThat(output).doesNotContain("large persistence context");
+		job.accept(1000);
+		job.accept(1000);
+		assertThat(output).containsOnlyOnce("large persistence context").contains("small transactions");
 	}
 
 	@Test

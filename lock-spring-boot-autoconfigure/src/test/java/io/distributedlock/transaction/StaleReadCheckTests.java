@@ -34,6 +34,9 @@ import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.reactive.TransactionContext;
+import org.springframework.transaction.reactive.TransactionContextManager;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -81,6 +84,28 @@ class StaleReadCheckTests {
 			transaction.executeWithoutResult((status) -> stock.readLocked());
 		});
 		assertThat(output).containsOnlyOnce(WARNING);
+	}
+
+	@Test
+	void warnsOfATransactionOfMongoDbButDoesNotRefuseIt(CapturedOutput output) {
+		run(List.of("distributed-lock.transaction.stale-reads=fail"), (stock, transaction) -> {
+			TransactionSynchronizationManager.bindResource(this, new MongoResourceHolder());
+			try {
+				stock.readLocked();
+				assertThat(output).doesNotContain(WARNING);
+				transaction.executeWithoutResult((status) -> stock.readLocked());
+			}
+			finally {
+				TransactionSynchronizationManager.unbindResource(this);
+			}
+		});
+		assertThat(output).containsOnlyOnce(WARNING).contains("as of the first read");
+		TransactionContext reactive = TransactionContextManager.currentContext()
+			.contextWrite(TransactionContextManager.createTransactionContext())
+			.block();
+		reactive.getResources().put(this, new MongoResourceHolder());
+		new StaleReadCheck(true).check(LockSpec.of("rooms", 1), reactive);
+		assertThat(output).contains("Lock 'rooms::1' (name 'rooms') " + WARNING);
 	}
 
 	@Test
@@ -163,6 +188,14 @@ class StaleReadCheckTests {
 	private interface Scenario {
 
 		void run(Stock stock, TransactionTemplate transaction);
+
+	}
+
+	/**
+	 * Has the name of the class that the transaction managers of Spring Data MongoDB
+	 * bind.
+	 */
+	private static final class MongoResourceHolder {
 
 	}
 

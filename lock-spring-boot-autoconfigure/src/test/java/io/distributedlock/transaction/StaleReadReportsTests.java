@@ -117,18 +117,22 @@ class StaleReadReportsTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void reportsASnapshotOnlyIfLockedCodeReadsFromIt(CapturedOutput output) {
+	void reportsASnapshotOnceWhateverTheTransactionHasRead(CapturedOutput output) {
 		this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
 		run((shop) -> {
-			inTransaction(() -> shop.read(() -> this.entities.find(Item.class, 1L)));
 			inTransaction(() -> {
-				this.entities.find(Rate.class, 1L);
-				shop.refund();
-				assertThat(output).doesNotContain(WARNING);
+				this.entities.createQuery("select count(*) from Item").getSingleResult();
 				shop.read(() -> this.entities.find(Item.class, 1L));
 			});
+			assertThat(output).containsOnlyOnce(WARNING).contains("Shop.read", "as of the first read");
+			for (Class<?> type : List.of(Rate.class, Item.class)) {
+				inTransaction(() -> {
+					this.entities.find(type, 1L);
+					shop.refund();
+				});
+			}
 		});
-		assertThat(output).containsOnlyOnce(WARNING).contains("Shop.read", "as of the first read");
+		assertThat(output).containsOnlyOnce("Shop.refund");
 	}
 
 	@Test
@@ -146,7 +150,7 @@ class StaleReadReportsTests extends AbstractJpaTests {
 				this.entities.find(Item.class, 1L);
 				shop.refund();
 			}))
-			.withMessageContainingAll("Shop.refund", "as of the first read", "Baskets$Item"), "stale-reads=fail");
+			.withMessageContainingAll("Shop.refund", "as of the first read"), "stale-reads=fail");
 	}
 
 	@Test

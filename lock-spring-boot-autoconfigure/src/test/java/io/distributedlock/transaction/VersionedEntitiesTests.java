@@ -6,9 +6,11 @@ import java.util.function.Consumer;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.Baskets.Account;
+import io.distributedlock.transaction.Baskets.Ticket;
 import org.assertj.core.api.ThrowableAssertAlternative;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.dao.OptimisticLockingFailureException;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -28,6 +30,49 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 			locked("next", () -> query().balance--);
 		});
 		assertThat(column("select balance || '/' || version from Account")).containsExactly("47/3");
+	}
+
+	@Test
+	void warnsOnceIfLockedCodeWritesAVersionThatWasAdvancedInTheCallersTransaction(CapturedOutput output) {
+		afterOtherWriter((account) -> inLock(this::find));
+		inTransaction(() -> {
+			find();
+			inLock(() -> find().balance--);
+		});
+		inView(FACTORY, (view) -> {
+			find();
+			commit("update Account set version = version + 1");
+			inLock(() -> inTransaction(() -> find().balance--));
+		});
+		assertThat(output).doesNotContain(WARNING);
+		afterOtherWriter((account) -> inLock(() -> find().balance--));
+		afterOtherWriter((account) -> inLock(() -> query().balance--));
+		assertThat(output).containsOnlyOnce(WARNING).contains("Make the check inside the lock", "reload-entities");
+	}
+
+	@Test
+	void optimisticLockingWithoutAColumnCountsAsAVersion(CapturedOutput output) {
+		Runnable find = () -> assertThat(this.entities.find(Ticket.class, 1L).approved).isTrue();
+		for (Runnable lock : List.<Runnable>of(() -> this.locks.acquire(LockSpec.of("ticket", 1)).release(),
+				() -> inLock(find))) {
+			assertThatExceptionOfType(OptimisticLockingFailureException.class)
+				.isThrownBy(() -> afterApproval((ticket) -> {
+					lock.run();
+					ticket.approved = true;
+				}));
+		}
+		assertThat(output).doesNotContain(WARNING);
+		afterApproval((ticket) -> inLock(() -> this.entities.find(Ticket.class, 1L).approved = false));
+		assertThat(output).containsOnlyOnce(WARNING);
+	}
+
+	private void afterApproval(Consumer<Ticket> caller) {
+		commit("merge into Ticket (id, approved) values (1, false)");
+		inTransaction(() -> {
+			Ticket ticket = this.entities.find(Ticket.class, 1L);
+			commit("update Ticket set approved = true");
+			caller.accept(ticket);
+		});
 	}
 
 	@Test

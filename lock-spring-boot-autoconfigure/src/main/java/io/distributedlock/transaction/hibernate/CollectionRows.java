@@ -1,13 +1,15 @@
 package io.distributedlock.transaction.hibernate;
 
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 
 import org.hibernate.engine.spi.SessionFactoryImplementor;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.metamodel.mapping.ModelPart;
 import org.hibernate.persister.collection.CollectionPersister;
 import org.hibernate.type.Type;
 import org.jspecify.annotations.Nullable;
@@ -28,18 +30,20 @@ record CollectionRows(Map<Row, Integer> counts) {
 	@SuppressWarnings("removal")
 	static CollectionRows of(@Nullable Object snapshot, CollectionPersister persister, Type elementType,
 			SessionFactoryImplementor factory) {
+		ModelPart mapping = persister.getAttributeMapping().getElementDescriptor();
 		Map<Row, Integer> counts = new HashMap<>();
 		if (snapshot instanceof Map<?, ?> map) {
 			map.forEach((key, element) -> counts
-				.merge(new Row(persister.hasIndex() ? new Value(key, persister.getIndexType(), factory) : null,
-						new Value(element, elementType, factory)), 1, Integer::sum));
+				.merge(new Row(persister.hasIndex() ? new Value(key, persister.getIndexType(), null, factory) : null,
+						new Value(element, elementType, mapping, factory)), 1, Integer::sum));
 			return new CollectionRows(counts);
 		}
 		int position = 0;
 		for (Object element : (snapshot instanceof Collection<?> list) ? list
 				: Arrays.asList(ObjectUtils.toObjectArray(snapshot))) {
-			counts.merge(new Row(persister.hasIndex() ? position : null, new Value(element, elementType, factory)), 1,
-					Integer::sum);
+			counts.merge(
+					new Row(persister.hasIndex() ? position : null, new Value(element, elementType, mapping, factory)),
+					1, Integer::sum);
 			position++;
 		}
 		return new CollectionRows(counts);
@@ -61,18 +65,17 @@ record CollectionRows(Map<Row, Integer> counts) {
 	}
 
 	/**
-	 * Return whether the database has these rows and no others.
+	 * Return whether the database has these rows, perhaps in the form of their columns.
+	 * @param only whether it must have no others
 	 */
-	boolean areStoredAs(CollectionRows stored) {
-		return size() == stored.size() && areIn(stored);
-	}
-
-	/**
-	 * Return whether the database has these rows, which it may have rounded.
-	 */
-	boolean areIn(CollectionRows stored) {
-		List<Row> unmatched = new ArrayList<>(stored.without(this).counts.keySet());
-		return without(stored).counts.keySet().stream().allMatch((row) -> unmatched.stream().anyMatch(row::isStoredAs));
+	boolean areIn(CollectionRows stored, boolean only, SessionImplementor session) {
+		StoredForm form = new StoredForm(session, null, true);
+		Set<Row> unmatched = stored.without(this).counts.keySet();
+		return (!only || size() == stored.size()) && without(stored).counts.keySet()
+			.stream()
+			.allMatch((row) -> unmatched.stream()
+				.anyMatch((other) -> Objects.equals(row.index, other.index)
+						&& row.element.isStoredAs(other.element, form)));
 	}
 
 	/**
@@ -82,11 +85,6 @@ record CollectionRows(Map<Row, Integer> counts) {
 	 * @param element its element
 	 */
 	record Row(@Nullable Object index, Value element) {
-
-		boolean isStoredAs(Row stored) {
-			return ObjectUtils.nullSafeEquals(this.index, stored.index) && this.element.isStoredAs(stored.element);
-		}
-
 	}
 
 }

@@ -80,14 +80,6 @@ public final class HibernateContext {
 	}
 
 	/**
-	 * Return whether the context takes part in a transaction.
-	 * @return whether one is in progress
-	 */
-	public boolean isInTransaction() {
-		return this.session.isTransactionInProgress();
-	}
-
-	/**
 	 * Run an action after the flush of the coming commit, and before the commit itself.
 	 * @param action the action. If it throws an exception, the transaction is rolled
 	 * back, and the commit fails with an exception of Hibernate
@@ -123,7 +115,7 @@ public final class HibernateContext {
 	 * @return whether neither a transaction nor an open result needs it
 	 */
 	public boolean isIdle() {
-		return !isInTransaction() && !this.session.getJdbcCoordinator()
+		return !this.session.isTransactionInProgress() && !this.session.getJdbcCoordinator()
 			.getLogicalConnection()
 			.getResourceRegistry()
 			.hasRegisteredResources();

@@ -6,8 +6,10 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import org.hibernate.Hibernate;
@@ -23,8 +25,10 @@ import org.hibernate.type.CollectionType;
 import org.hibernate.type.Type;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.util.Assert;
 import org.springframework.util.ReflectionUtils;
+import org.springframework.util.StringUtils;
 
 /**
  * A collection of a managed entity whose elements are in memory.
@@ -42,13 +46,17 @@ final class LoadedCollection {
 	private final CollectionPersister persister;
 
 	/**
-	 * Has the elements from before a reload that brought others.
+	 * Has the elements that a reload has brought, and after the swap those from before.
 	 */
-	private @Nullable PersistentCollection<?> former;
+	private @Nullable PersistentCollection<?> other;
+
+	private @Nullable CollectionRows formerRows;
 
 	private @Nullable CollectionRows reloadedRows;
 
-	LoadedCollection(SessionImplementor session, CollectionType type, PersistentCollection<?> collection,
+	private boolean filtered;
+
+	private LoadedCollection(SessionImplementor session, CollectionType type, PersistentCollection<?> collection,
 			CollectionEntry entry) {
 		this.session = session;
 		this.type = type;
@@ -57,28 +65,38 @@ final class LoadedCollection {
 		this.persister = Objects.requireNonNull(entry.getLoadedPersister());
 	}
 
+	/**
+	 * Return the collection of an attribute, or null if it is new or not loaded.
+	 */
+	static @Nullable LoadedCollection of(SessionImplementor session, CollectionType type, @Nullable Object value) {
+		PersistentCollection<?> collection = wrapper(session, value);
+		CollectionEntry entry = (collection != null && collection.wasInitialized())
+				? session.getPersistenceContextInternal().getCollectionEntry(collection) : null;
+		return (collection != null && entry != null && entry.getLoadedPersister() != null)
+				? new LoadedCollection(session, type, collection, entry) : null;
+	}
+
+	static @Nullable PersistentCollection<?> wrapper(SessionImplementor session, @Nullable Object value) {
+		return (value instanceof PersistentCollection<?> collection) ? collection
+				: session.getPersistenceContextInternal().getCollectionHolder(value);
+	}
+
 	static CollectionKey key(CollectionEntry entry) {
 		return new CollectionKey(Objects.requireNonNull(entry.getLoadedPersister()),
 				Objects.requireNonNull(entry.getLoadedKey()));
 	}
 
 	boolean isChanged() {
-		boolean changesUnnoticed = this.collection.isDirectlyAccessible()
-				|| this.type.getElementType(this.session.getFactory()).isMutable();
+		boolean changesUnnoticed = this.collection.isDirectlyAccessible() || elementType().isMutable();
 		return this.collection.isDirty() || (changesUnnoticed && this.collection.getStoredSnapshot() != null
 				&& !this.collection.equalsSnapshot(this.persister));
 	}
 
-	CollectionType type() {
-		return this.type;
-	}
-
-	String role() {
-		return this.persister.getRole();
-	}
-
-	boolean isInverse() {
-		return this.persister.isInverse();
+	/**
+	 * Return whether the next flush writes rows of the collection.
+	 */
+	boolean hasWrites() {
+		return !this.persister.isInverse() && isChanged();
 	}
 
 	/**
@@ -100,17 +118,19 @@ final class LoadedCollection {
 	/**
 	 * Return the rows as they were read or last flushed.
 	 */
-	CollectionRows storedRows() {
+	private CollectionRows storedRows() {
 		Object snapshot = this.collection.getStoredSnapshot();
-		return (snapshot != null) ? rows(snapshot) : currentRows();
+		return (snapshot != null)
+				? CollectionRows.of(snapshot, this.persister, elementType(), this.session.getFactory()) : currentRows();
 	}
 
 	CollectionRows currentRows() {
-		return rows(this.collection.getSnapshot(this.persister));
+		return rows(this.collection);
 	}
 
-	private CollectionRows rows(Object snapshot) {
-		return CollectionRows.of(snapshot, this.persister, elementType(), this.session.getFactory());
+	private CollectionRows rows(PersistentCollection<?> source) {
+		return CollectionRows.of(source.getSnapshot(this.persister), this.persister, elementType(),
+				this.session.getFactory());
 	}
 
 	private Type elementType() {
@@ -118,53 +138,124 @@ final class LoadedCollection {
 	}
 
 	/**
-	 * Return the pending write, if it overwrites or deletes any rows.
-	 * @param replaced whether the owner has another collection now
+	 * Return whether the database has the rows that were read, and no others.
+	 * @param owner the owner of the collection, as it is stored
 	 */
-	List<CollectionWrite> writes(boolean replaced) {
-		if (isInverse()) {
-			return List.of();
-		}
-		if (replaced || this.collection.needsRecreate(this.persister) || this.collection.empty()) {
-			return List.of(new CollectionWrite(this.type, storedRows(), true));
-		}
-		CollectionRows overwritten = storedRows().without(currentRows());
-		// To remove a link that is gone undoes nothing
-		return (overwritten.size() == 0 || (elementType().isEntityType() && !this.persister.hasIndex())) ? List.of()
-				: List.of(new CollectionWrite(this.type, overwritten, false));
+	boolean isStoredIn(LoadedEntity owner) {
+		return areIn(storedRows(), true, owner);
+	}
+
+	private boolean areIn(CollectionRows rows, boolean only, LoadedEntity owner) {
+		LoadedCollection stored = owner.load(this.type);
+		return stored == null || rows.areIn(stored.storedRows(), only, this.session);
 	}
 
 	/**
-	 * Read the elements again, with one query. The collection keeps its identity, as the
-	 * caller may have a reference to it.
+	 * Return whether the pending write overwrites or deletes rows that have changed since
+	 * they were read.
+	 * @param replaced whether the owner has another collection now
+	 * @param owner reads the owner of the collection, as it is stored
 	 */
-	void reload() {
-		PersistentCollection<?> current = loadCopy();
-		if (!content(current).equals(content(this.collection))) {
-			swapElements(current);
-			this.former = current;
-			this.reloadedRows = storedRows();
+	boolean wouldUndoChange(boolean replaced, Supplier<Optional<LoadedEntity>> owner) {
+		if (this.persister.isInverse()) {
+			return false;
+		}
+		boolean all = replaced || this.collection.needsRecreate(this.persister) || this.collection.empty();
+		CollectionRows overwritten = all ? storedRows() : storedRows().without(currentRows());
+		// To remove a link that is gone undoes nothing
+		return (all || (overwritten.size() > 0 && (!elementType().isEntityType() || this.persister.hasIndex())))
+				&& owner.get().filter((row) -> !areIn(overwritten, all, row)).isPresent();
+	}
+
+	/**
+	 * Read the elements of collections again, with one query for each. The collections
+	 * keep their identity, as the caller may have references to them.
+	 * @param query repeats the query that has returned their owners, if any
+	 */
+	static void reload(List<LoadedCollection> collections, @Nullable Runnable query) {
+		collections.forEach((each) -> each.offer(each.loadCopy()));
+		List<LoadedCollection> outdated = collections.stream()
+			.filter((each) -> each.other != null && !each.isArray())
+			.toList();
+		if (query != null && !outdated.isEmpty()) {
+			// A fetch join may filter them, and fills only those that are not loaded
+			List<Runnable> ends = new ArrayList<>();
+			try {
+				outdated.forEach((each) -> ends.add(each.unload()));
+				query.run();
+			}
+			finally {
+				ends.forEach(Runnable::run);
+			}
+		}
+		for (LoadedCollection each : collections) {
+			PersistentCollection<?> current = each.other;
+			if (current != null) {
+				each.formerRows = each.currentRows();
+				each.swapElements(current);
+				each.reloadedRows = each.storedRows();
+			}
 		}
 	}
 
+	/**
+	 * Take other elements for the swap, unless they are the same.
+	 */
+	private void offer(PersistentCollection<?> current) {
+		boolean ofValues = !elementType().isAssociationType() && !(current instanceof PersistentIdentifierBag<?>);
+		boolean same = ofValues ? storedRows().areIn(rows(current), true, this.session)
+				: content(current).equals(content(this.collection));
+		this.other = same ? null : current;
+	}
+
+	/**
+	 * Let the collection look as if it had never been loaded.
+	 * @return undoes that, and offers the elements that were loaded in between
+	 */
+	private Runnable unload() {
+		PersistentCollection<?> spare = this.type.instantiate(this.session, this.persister, key(this.entry).getKey());
+		new DirectFieldAccessor(this.collection).setPropertyValue("initialized", false);
+		swapFields(spare);
+		return () -> {
+			boolean fetched = this.collection.wasInitialized();
+			swapFields(spare);
+			this.collection.afterInitialize();
+			this.entry.postInitialize(this.collection, this.session);
+			if (fetched) {
+				this.filtered = !rows(spare).equals(rows(Objects.requireNonNull(this.other)));
+				offer(spare);
+			}
+		};
+	}
+
 	boolean wasReplaced() {
-		return this.former != null;
+		return this.other != null;
+	}
+
+	/**
+	 * Return what watches the elements from before the reload. An iterator that was open
+	 * then, such as that of {@code removeIf}, still changes them.
+	 */
+	ReplacedValue replacedValue(LockedCall call) {
+		return new ReplacedValue(StringUtils.unqualify(this.persister.getRole()),
+				() -> this.other != null && !rows(this.other).equals(this.formerRows), call);
 	}
 
 	/**
 	 * Undo the reload, unless the collection has been changed or returned since.
-	 * @param always false to do so only if the reload did nothing but add elements, which
-	 * the caller's query may have left out on purpose
+	 * @param always false to do so only if the difference may be due to a query that
+	 * filters the collection, be it that of the caller or that of the locked code
 	 * @return whether it was undone
 	 */
 	boolean restore(boolean always, Predicate<Object> returned) {
-		PersistentCollection<?> earlier = this.former;
+		PersistentCollection<?> earlier = this.other;
 		if (earlier == null || isArray() || returned.test(this.collection) || isChanged()
 				|| !storedRows().equals(this.reloadedRows)
-				|| !(always || rows(earlier.getSnapshot(this.persister)).without(storedRows()).size() == 0)) {
+				|| !(always || this.filtered || rows(earlier).without(storedRows()).size() == 0)) {
 			return false;
 		}
 		swapElements(earlier);
+		this.other = null;
 		rehash();
 		return true;
 	}
@@ -221,6 +312,16 @@ final class LoadedCollection {
 		if (isArray()) {
 			context.removeCollectionHolder(this.collection.getValue());
 		}
+		swapFields(other);
+		Assert.state(expected.equals(content(this.collection)),
+				() -> "The elements of %s cannot be replaced".formatted(this.persister.getRole()));
+		if (isArray()) {
+			context.addCollectionHolder(this.collection);
+		}
+		this.entry.postInitialize(this.collection, this.session);
+	}
+
+	private void swapFields(PersistentCollection<?> other) {
 		ReflectionUtils.doWithFields(other.getClass(), (field) -> {
 			ReflectionUtils.makeAccessible(field);
 			Object own = field.get(this.collection);
@@ -228,19 +329,12 @@ final class LoadedCollection {
 			field.set(other, own);
 		}, (field) -> field.getDeclaringClass() != AbstractPersistentCollection.class
 				&& ReflectionUtils.COPYABLE_FIELDS.matches(field));
-		Assert.state(expected.equals(content(this.collection)),
-				() -> "The elements of %s cannot be replaced".formatted(role()));
-		if (isArray()) {
-			context.addCollectionHolder(this.collection);
-		}
-		this.entry.postInitialize(this.collection, this.session);
 	}
 
 	/**
 	 * Count the rows of a collection. Their order matters only if it is mapped.
 	 */
 	private Map<Row, Integer> content(PersistentCollection<?> source) {
-		Type elementType = this.type.getElementType(this.session.getFactory());
 		boolean ordered = this.persister.hasOrdering() || this.persister.hasManyToManyOrdering();
 		Map<Row, Integer> rows = new HashMap<>();
 		Iterator<?> entries = source.entries(this.persister);
@@ -250,7 +344,7 @@ final class LoadedCollection {
 					: (source instanceof PersistentIdentifierBag<?>) ? source.getIdentifier(each, i) : null;
 			rows.merge(
 					new Row(ordered ? i : 0, index,
-							new Value(source.getElement(each), elementType, this.session.getFactory())),
+							new Value(source.getElement(each), elementType(), null, this.session.getFactory())),
 					1, Integer::sum);
 		}
 		return rows;

@@ -4,10 +4,13 @@ import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -26,6 +29,7 @@ import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
 import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.persister.entity.UnionSubclassEntityPersister;
 import org.hibernate.property.access.internal.PropertyAccessStrategyBackRefImpl;
 import org.hibernate.type.BasicType;
 import org.hibernate.type.CollectionType;
@@ -108,29 +112,6 @@ final class LoadedEntity {
 				&& Hibernate.isInitialized(entity) && !entry.getPersister().canUseReferenceCacheEntries();
 	}
 
-	/**
-	 * Return whether an entity has no changes, if that is plain to see. This runs for all
-	 * entities with each lock, and spares most of them a full inspection.
-	 */
-	static boolean isPlainlyUnchanged(Object entity, EntityEntry entry) {
-		Object[] stored = entry.getLoadedState();
-		if (stored == null) {
-			return false;
-		}
-		Object[] values = entry.getPersister().getValues(entity);
-		Type[] types = entry.getPersister().getPropertyTypes();
-		for (int i = 0; i < values.length; i++) {
-			Object value = values[i];
-			boolean same = (value == stored[i]) || (value instanceof Number && value.equals(stored[i]));
-			boolean hasContent = (value instanceof PersistentCollection<?> collection) ? collection.wasInitialized()
-					: value != null && (types[i].isComponentType() || types[i].isCollectionType());
-			if (!same || hasContent) {
-				return false;
-			}
-		}
-		return true;
-	}
-
 	private void findCollections(Type type, @Nullable Object value) {
 		if (value == null || value == UNFETCHED) {
 			return;
@@ -141,8 +122,7 @@ final class LoadedEntity {
 			}
 		}
 		else if (type instanceof CollectionType collectionType) {
-			addCollection(collectionType, (value instanceof PersistentCollection<?> collection) ? collection
-					: this.context.getCollectionHolder(value));
+			addCollection(collectionType, LoadedCollection.wrapper(this.session, value));
 		}
 	}
 
@@ -154,14 +134,9 @@ final class LoadedEntity {
 			return;
 		}
 		this.collections.put(LoadedCollection.key(collectionEntry), collection);
-		if (collection.wasInitialized()) {
-			LoadedCollection loaded = new LoadedCollection(this.session, type, collection, collectionEntry);
-			if (loaded.isChanged()) {
-				this.changedCollections.add(loaded);
-			}
-			else {
-				this.unchangedCollections.add(loaded);
-			}
+		LoadedCollection loaded = LoadedCollection.of(this.session, type, collection);
+		if (loaded != null) {
+			(loaded.isChanged() ? this.changedCollections : this.unchangedCollections).add(loaded);
 		}
 	}
 
@@ -191,7 +166,7 @@ final class LoadedEntity {
 	}
 
 	private Value value(Type type, @Nullable Object value) {
-		return new Value(value, type, this.session.getFactory());
+		return new Value(value, type, null, this.session.getFactory());
 	}
 
 	/**
@@ -212,39 +187,19 @@ final class LoadedEntity {
 		return state != null && Arrays.stream(state).anyMatch((value) -> value == this.entity || value == proxy);
 	}
 
-	String typeName() {
-		return this.persister.getEntityName();
-	}
-
 	boolean hasVersion(@Nullable Object version) {
 		return !this.persister.isVersioned()
 				|| this.persister.getVersionType().isEqual(this.entry.getVersion(), version);
 	}
 
 	/**
-	 * Return copies of what the next flush will write, by attribute or collection.
-	 * @param known an earlier result
+	 * Return whether the application has changed something that the next flush writes.
 	 */
-	Map<Object, Object> changes(Map<Object, Object> known) {
-		if (!this.attributeChanged && this.changedCollections.isEmpty()) {
-			return Map.of();
-		}
-		Map<Object, Object> changes = new HashMap<>();
-		for (int i = 0; i < this.types.length; i++) {
-			if ((this.persister.getPropertyUpdateability()[i] || this.types[i].isCollectionType())
-					&& !isSame(this.types[i], this.stored[i], this.values[i])) {
-				List<Object> copy = value(this.types[i], this.values[i]).copy();
-				if (copy.equals(known.get(i)) || isComparable(i)) {
-					changes.put(i, copy);
-				}
-			}
-		}
-		for (LoadedCollection collection : this.changedCollections) {
-			if (!collection.isInverse()) {
-				changes.put(collection.role(), collection.currentRows());
-			}
-		}
-		return changes;
+	boolean hasChanges() {
+		return this.changedCollections.stream().anyMatch(LoadedCollection::hasWrites)
+				|| (this.attributeChanged && IntStream.range(0, this.types.length)
+					.anyMatch((i) -> (this.persister.getPropertyUpdateability()[i] || this.types[i].isCollectionType())
+							&& !isSame(this.types[i], this.stored[i], this.values[i]) && isComparable(i)));
 	}
 
 	/**
@@ -253,8 +208,10 @@ final class LoadedEntity {
 	 * nothing.
 	 */
 	private boolean isComparable(int attribute) {
-		return value(this.types[attribute], this.persister.getValue(this.entity, attribute)).copy()
-			.equals(value(this.types[attribute], this.persister.getValue(this.entity, attribute)).copy());
+		Type type = this.types[attribute];
+		Object value = this.values[attribute];
+		return !Value.isKnown(value) || type.isAssociationType() || isSame(type,
+				type.deepCopy(value, this.session.getFactory()), type.deepCopy(value, this.session.getFactory()));
 	}
 
 	/**
@@ -262,20 +219,27 @@ final class LoadedEntity {
 	 * check that is due.
 	 */
 	boolean isReloadable() {
-		return !this.attributeChanged && (this.changedCollections.isEmpty() || !this.persister.isVersioned());
+		return !this.attributeChanged && (this.changedCollections.isEmpty() || !isVersioned(this.persister));
 	}
 
 	/**
-	 * Return whether the entity has no loaded collection, no embeddable, and no transient
-	 * value that its callbacks may overwrite.
+	 * Return whether a type has optimistic locking, with or without a version column.
 	 */
-	boolean isFlat() {
-		return this.unchangedCollections.isEmpty() && this.changedCollections.isEmpty()
-				&& Arrays.stream(this.types).noneMatch(Type::isComponentType)
-				&& !hasTransientFields(this.entity.getClass());
+	static boolean isVersioned(EntityPersister type) {
+		return type.isVersioned() || type.optimisticLockStyle().isAllOrDirty();
 	}
 
-	private static boolean hasTransientFields(@Nullable Class<?> type) {
+	/**
+	 * Return whether the entity has no loaded collection and no embeddable.
+	 */
+	boolean isFlat() {
+		return loadedCollections().findAny().isEmpty() && Arrays.stream(this.types).noneMatch(Type::isComponentType);
+	}
+
+	/**
+	 * Return whether a class has values that its callbacks may overwrite in a reload.
+	 */
+	static boolean hasTransientFields(@Nullable Class<?> type) {
 		return type != null && (Arrays.stream(type.getDeclaredFields())
 			// Bytecode enhancement and coverage agents add fields of their own
 			.filter((field) -> !field.getName().startsWith("$"))
@@ -287,8 +251,8 @@ final class LoadedEntity {
 	/**
 	 * Return the loaded entities in the one-to-many collections.
 	 */
-	List<Object> children() {
-		return loadedCollections().flatMap(LoadedCollection::children).toList();
+	Stream<Object> children() {
+		return loadedCollections().flatMap(LoadedCollection::children);
 	}
 
 	private Stream<LoadedCollection> loadedCollections() {
@@ -296,26 +260,43 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Return whether the entity was read with the values that its row has now.
+	 * Return whether the entity was certainly read with the values that its row has now.
 	 */
 	boolean hasValuesOf(LoadedEntity row) {
-		return IntStream.range(0, this.types.length).allMatch((i) -> hasValueOf(row, i));
+		return IntStream.range(0, this.types.length)
+			.allMatch((i) -> isStoredAs(i, this.stored[i], row.storedValue(i, this), false));
 	}
 
-	private boolean hasValueOf(LoadedEntity row, int attribute) {
-		// The row comes without the lazy attributes of an enhanced entity
-		if (row.stored[attribute] == UNFETCHED && this.stored[attribute] != UNFETCHED
-				&& !this.types[attribute].isCollectionType()) {
-			row.stored[attribute] = row.fetch(attribute);
+	/**
+	 * Return whether the row certainly has another value than the one that was read.
+	 */
+	private boolean differsFrom(LoadedEntity row, int attribute) {
+		return !isStoredAs(attribute, this.stored[attribute], row.storedValue(attribute, this), true)
+				&& isComparable(attribute);
+	}
+
+	private boolean isStoredAs(int attribute, @Nullable Object mine, @Nullable Object theirs, boolean inDoubt) {
+		Type type = this.types[attribute];
+		// With a table for each class, an inherited mapping names that of the superclass
+		String table = (this.persister instanceof UnionSubclassEntityPersister)
+				? this.persister.getMappedTableDetails().getTableName() : null;
+		return new Value(mine, type, this.persister.getAttributeMapping(attribute), this.session.getFactory())
+			.isStoredAs(value(type, theirs), new StoredForm(this.session, table, inDoubt));
+	}
+
+	/**
+	 * A row comes without the lazy attributes of an enhanced entity, so fetch those that
+	 * the other side of a comparison has.
+	 */
+	private @Nullable Object storedValue(int attribute, LoadedEntity other) {
+		LazyAttributeLoadingInterceptor attributes = (this.stored[attribute] == UNFETCHED
+				&& other.stored[attribute] != UNFETCHED && !this.types[attribute].isCollectionType()) ? lazyAttributes()
+						: null;
+		if (attributes != null) {
+			this.stored[attribute] = attributes.readObject(this.entity, this.persister.getPropertyNames()[attribute],
+					null);
 		}
-		return value(this.types[attribute], this.stored[attribute])
-			.isStoredAs(value(this.types[attribute], row.stored[attribute])) || !isComparable(attribute);
-	}
-
-	private @Nullable Object fetch(int attribute) {
-		LazyAttributeLoadingInterceptor attributes = lazyAttributes();
-		return (attributes != null)
-				? attributes.readObject(this.entity, this.persister.getPropertyNames()[attribute], null) : UNFETCHED;
+		return this.stored[attribute];
 	}
 
 	/**
@@ -323,26 +304,18 @@ final class LoadedEntity {
 	 * Sends a query for each.
 	 */
 	boolean hasElementsOf(LoadedEntity row) {
-		return loadedCollections().allMatch((collection) -> {
-			CollectionRows current = row.storedRowsOf(collection.type());
-			return current != null && collection.storedRows().areStoredAs(current);
-		});
+		return loadedCollections().allMatch((collection) -> collection.isStoredIn(row));
 	}
 
 	/**
-	 * Return the rows of a collection, which is loaded if need be.
+	 * Load a collection, and return it, or null if the entity has no key for it.
 	 */
-	@Nullable CollectionRows storedRowsOf(CollectionType type) {
+	@Nullable LoadedCollection load(CollectionType type) {
 		Object key = type.getKeyOfOwner(this.entity, this.session);
-		if (key == null) {
-			return null;
-		}
-		Object value = type.getCollection(key, this.session, this.entity, false);
-		PersistentCollection<?> collection = (value instanceof PersistentCollection<?> wrapper) ? wrapper
-				: this.context.getCollectionHolder(value);
-		collection.forceInitialization();
-		return new LoadedCollection(this.session, type, collection, this.context.getCollectionEntry(collection))
-			.storedRows();
+		Object value = (key != null) ? type.getCollection(key, this.session, this.entity, false) : null;
+		Optional.ofNullable(LoadedCollection.wrapper(this.session, value))
+			.ifPresent(PersistentCollection::forceInitialization);
+		return LoadedCollection.of(this.session, type, value);
 	}
 
 	/**
@@ -351,7 +324,7 @@ final class LoadedEntity {
 	boolean differsInSettableEmbeddable(LoadedEntity row) {
 		return IntStream.range(0, this.types.length)
 			.anyMatch((i) -> this.types[i].isComponentType() && this.values[i] != null
-					&& isSettable(this.types[i].getReturnedClass()) && !hasValueOf(row, i));
+					&& isSettable(this.types[i].getReturnedClass()) && differsFrom(row, i));
 	}
 
 	private static boolean isSettable(Class<?> type) {
@@ -370,7 +343,7 @@ final class LoadedEntity {
 		}
 		return IntStream.range(0, this.types.length)
 			.anyMatch((i) -> this.persister.getPropertyUpdateability()[i] && (state == null || isWritten(i, state[i]))
-					&& !hasValueOf(row, i));
+					&& differsFrom(row, i));
 	}
 
 	/**
@@ -384,46 +357,42 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Return the pending writes that overwrite or delete rows of loaded collections.
+	 * Return whether a pending write of a collection would undo another writer's change.
+	 * @param row reads the entity as it is stored
 	 */
-	List<CollectionWrite> collectionWrites() {
-		List<CollectionWrite> writes = new ArrayList<>();
-		this.changedCollections.forEach((collection) -> writes.addAll(collection.writes(false)));
+	boolean wouldUndoChangeOfCollection(Supplier<Optional<LoadedEntity>> row) {
 		for (int i = 0; i < this.types.length; i++) {
-			if (this.stored[i] != this.values[i] && this.types[i] instanceof CollectionType type
-					&& this.stored[i] instanceof PersistentCollection<?> former && former.wasInitialized()) {
-				CollectionEntry formerEntry = this.context.getCollectionEntry(former);
-				if (formerEntry != null && formerEntry.getLoadedPersister() != null) {
-					writes.addAll(new LoadedCollection(this.session, type, former, formerEntry).writes(true));
-				}
+			LoadedCollection former = (this.stored[i] != this.values[i] && this.types[i] instanceof CollectionType type)
+					? LoadedCollection.of(this.session, type, this.stored[i]) : null;
+			if (former != null && former.wouldUndoChange(true, row)) {
+				return true;
 			}
 		}
-		return writes;
+		return this.changedCollections.stream().anyMatch((collection) -> collection.wouldUndoChange(false, row));
 	}
 
 	/**
-	 * Return the mutable values that a reload has replaced since this moment.
+	 * Return the mutable values and elements that a reload has replaced since this
+	 * moment.
 	 */
 	List<ReplacedValue> replacedValues(LockedCall call) {
 		List<ReplacedValue> replaced = new ArrayList<>();
+		replacedCollections().forEach((collection) -> replaced.add(collection.replacedValue(call)));
 		Object[] current = this.persister.getValues(this.entity);
 		for (int i = 0; i < this.types.length; i++) {
+			Type type = this.types[i];
 			Object former = this.values[i];
-			if (former != null && former != UNFETCHED && former != current[i] && !this.types[i].isAssociationType()
-					&& this.types[i].isMutable()) {
-				replaced.add(new ReplacedValue(this.persister.getPropertyNames()[i], this.types[i], former,
-						value(this.types[i], former).copy(), call));
+			if (former != null && former != UNFETCHED && former != current[i] && !type.isAssociationType()
+					&& type.isMutable()) {
+				Fingerprint content = new Fingerprint(this.session);
+				content.updateValue(type, former);
+				replaced.add(new ReplacedValue(this.persister.getPropertyNames()[i],
+						() -> Arrays.stream(this.persister.getValues(this.entity)).noneMatch((each) -> each == former)
+								&& content.updateValue(type, former),
+						call));
 			}
 		}
 		return replaced;
-	}
-
-	/**
-	 * Return whether a value has changed that is no longer part of the entity.
-	 */
-	boolean wouldDropChangeOf(ReplacedValue replaced) {
-		return Arrays.stream(this.values).noneMatch((value) -> value == replaced.value())
-				&& !value(replaced.type(), replaced.value()).copy().equals(replaced.content());
 	}
 
 	/**
@@ -434,23 +403,25 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Read the unchanged collections again, after the row.
+	 * Read the unchanged collections of entities again, after their rows.
+	 * @param query repeats the query that has returned the entities, if any
 	 */
-	void reloadCollections() {
-		for (LoadedCollection collection : this.unchangedCollections) {
-			Assert.state(!collection.isChanged(),
+	static void reloadCollections(Collection<LoadedEntity> owners, @Nullable Runnable query) {
+		for (LoadedEntity owner : owners) {
+			Assert.state(owner.unchangedCollections.stream().noneMatch(LoadedCollection::isChanged),
 					() -> "A setter or callback of %s changes a collection when the entity is loaded"
-						.formatted(typeName()));
-			collection.reload();
+						.formatted(owner.persister.getEntityName()));
 		}
-		if (hasArray()) {
-			// An array has no wrapper: Hibernate must assign it again
-			reloadRow();
-		}
+		LoadedCollection.reload(owners.stream().flatMap((owner) -> owner.unchangedCollections.stream()).toList(),
+				query);
+		// An array has no wrapper: Hibernate must assign it again
+		owners.stream()
+			.filter((owner) -> owner.unchangedCollections.stream().anyMatch(LoadedCollection::isArray))
+			.forEach(LoadedEntity::reloadRow);
 	}
 
-	boolean hasReloadedCollections() {
-		return this.unchangedCollections.stream().anyMatch(LoadedCollection::wasReplaced);
+	Stream<LoadedCollection> replacedCollections() {
+		return this.unchangedCollections.stream().filter(LoadedCollection::wasReplaced);
 	}
 
 	/**
@@ -458,7 +429,7 @@ final class LoadedEntity {
 	 * @return false if that is impossible, because an array has been replaced
 	 */
 	boolean restoreRow() {
-		if (this.unchangedCollections.stream().anyMatch((each) -> each.isArray() && each.wasReplaced())) {
+		if (replacedCollections().anyMatch(LoadedCollection::isArray)) {
 			return false;
 		}
 		manageAsBefore(this.context.getEntry(this.entity).getLockMode());
@@ -490,10 +461,6 @@ final class LoadedEntity {
 				new LoadedEntity(session, each.getKey()).unchangedCollections.forEach(LoadedCollection::rehash);
 			}
 		}
-	}
-
-	private boolean hasArray() {
-		return this.unchangedCollections.stream().anyMatch(LoadedCollection::isArray);
 	}
 
 	/**
@@ -567,8 +534,9 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Put back the values that the row cannot have yet, and the instances of those that
-	 * are the same as before: the caller may have a reference to an embeddable.
+	 * Put back the values that the row cannot have yet, and those that nobody has
+	 * changed: the caller may have a reference to an embeddable, and the column may have
+	 * another form of a value, such as a time without its offset.
 	 */
 	private void restoreValues(@Nullable Object @Nullable [] loadedState) {
 		Object[] current = this.persister.getValues(this.entity);
@@ -576,11 +544,13 @@ final class LoadedEntity {
 			if (current[i] == this.values[i] || this.values[i] == UNFETCHED) {
 				continue;
 			}
-			boolean pending = isPendingAssociation(i);
-			if (pending || isSame(this.types[i], this.values[i], current[i])) {
+			boolean same = isSame(this.types[i], this.values[i], current[i]);
+			boolean kept = this.types[i].isAssociationType() ? isPendingAssociation(i)
+					: !same && current[i] != UNFETCHED && isStoredAs(i, this.values[i], current[i], false);
+			if (kept || same) {
 				this.persister.setValue(this.entity, i, this.values[i]);
 			}
-			if (pending && loadedState != null) {
+			if (kept && loadedState != null) {
 				loadedState[i] = this.stored[i];
 			}
 		}
@@ -588,9 +558,6 @@ final class LoadedEntity {
 
 	private boolean isPendingAssociation(int attribute) {
 		Object value = this.values[attribute];
-		if (!this.types[attribute].isAssociationType()) {
-			return false;
-		}
 		EntityEntry target = (value != null) ? this.context.getEntry(value) : null;
 		return this.assigned.get(attribute)
 				|| (target != null && (!target.isExistsInDatabase() || target.getStatus().isDeletedOrGone()));

@@ -63,9 +63,15 @@ public interface LockedCall {
 	void report(String problem);
 
 	/**
-	 * Warn that the locked code reads from a snapshot.
+	 * Warn that the locked code has changed an entity whose version a reload had advanced
+	 * inside the caller's transaction.
 	 */
-	void warnOfSnapshot();
+	void warnOfVersion();
+
+	/**
+	 * Warn that the thread takes many locks while its context has many entities.
+	 */
+	void warnOfCost();
 
 	/**
 	 * Describe the locks and their method for a message.

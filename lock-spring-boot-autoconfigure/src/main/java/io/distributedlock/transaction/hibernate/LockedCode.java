@@ -19,6 +19,8 @@ final class LockedCode {
 
 	private final long lockedAt;
 
+	private final boolean inCallersTransaction;
+
 	private boolean snapshot;
 
 	private volatile boolean ended;
@@ -27,12 +29,13 @@ final class LockedCode {
 	 * Create an instance.
 	 * @param lockedAt the number of the latest acquisition among the locks around the
 	 * code
-	 * @param snapshot whether the code reads from a snapshot that may be older than that
+	 * @param inCallersTransaction whether a transaction has begun before the code
 	 */
-	LockedCode(LockedCall call, long lockedAt, boolean snapshot) {
+	LockedCode(LockedCall call, long lockedAt, boolean inCallersTransaction) {
 		this.call = call;
 		this.lockedAt = lockedAt;
-		this.snapshot = snapshot;
+		this.inCallersTransaction = inCallersTransaction;
+		this.snapshot = call.hasSnapshot();
 	}
 
 	LockedCall call() {
@@ -41,6 +44,10 @@ final class LockedCode {
 
 	long lockedAt() {
 		return this.lockedAt;
+	}
+
+	boolean isInCallersTransaction() {
+		return this.inCallersTransaction;
 	}
 
 	boolean hasSnapshot() {

@@ -1,11 +1,13 @@
 package io.distributedlock.transaction.hibernate;
 
-import java.util.List;
+import java.util.Optional;
 
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
 import org.jspecify.annotations.Nullable;
+
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Fails the writes that a refresh could not make safe, and those that it made unsafe.
@@ -26,25 +28,24 @@ final class LostUpdateGuard {
 	 */
 	void beforeFlush(TrackedEntity entity) {
 		for (ReplacedValue replaced : entity.replacedValues()) {
-			if (entity.inspect().wouldDropChangeOf(replaced)) {
+			if (replaced.changed().getAsBoolean()) {
 				throw new OutdatedEntityException(entity,
 						("was reloaded inside lock %s, which replaced the value of '%s'. A later change to the former "
-								+ "value would be lost. Get the value from the entity again before you change it.")
+								+ "value would be lost. Get the value from the entity again before you change it, and do not "
+								+ "take the lock inside removeIf or an iterator that changes the collection.")
 							.formatted(replaced.call().describe(), replaced.attribute()));
 			}
 		}
 		LockedCall call = entity.changedBlindlyBy();
 		// A version covers the collections
-		if (call == null || !entity.takeCollectionCheck() || entity.type().isVersioned()) {
-			return;
-		}
-		List<CollectionWrite> writes = entity.inspect().collectionWrites();
-		if (writes.isEmpty()) {
+		if (call == null || !entity.takeCollectionCheck() || entity.type().isVersioned()
+				|| !entity.type().hasCollections()) {
 			return;
 		}
 		try (StoredRows rows = new StoredRows(this.session)) {
-			LoadedEntity row = rows.read(entity.type(), entity.entry().getId(), LockMode.NONE);
-			if (row != null && writes.stream().anyMatch((write) -> write.undoesChangeIn(row))) {
+			if (entity.inspect()
+				.wouldUndoChangeOfCollection(SingletonSupplier.of(() -> Optional
+					.ofNullable(rows.read(entity.type(), entity.entry().getId(), LockMode.NONE)))::obtain)) {
 				throw lostUpdate(entity, call);
 			}
 		}

@@ -6,7 +6,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.UUID;
 
 import jakarta.persistence.Entity;
 import org.hibernate.Hibernate;
@@ -40,9 +39,7 @@ final class NamedEntities {
 			}
 		}
 		for (TrackedEntity entity : entities.all()) {
-			Object id = entity.entry().getId();
-			List<String> names = (id instanceof Number || id instanceof String || id instanceof UUID)
-					? namesById.get(id.toString()) : null;
+			List<String> names = namesById.get(entity.key());
 			if (names != null && names.stream().anyMatch((name) -> isOfType(entity, name)) && entity.hasRow()) {
 				named.add(entity);
 			}

@@ -12,6 +12,7 @@ import java.util.Set;
 import jakarta.persistence.Tuple;
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
+import org.hibernate.query.SelectionQuery;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,15 +32,16 @@ final class QueryRun {
 
 	private final LockedCode code;
 
-	/**
-	 * Prepare a run.
-	 * @param locking whether the query has a lock mode. It would then fail for an old
-	 * version before that can be refreshed, unless the entity has no lock mode
-	 */
-	QueryRun(TrackedEntities entities, Refresher refresher, LockedCode code, boolean locking) {
+	private final SelectionQuery<?> query;
+
+	QueryRun(TrackedEntities entities, Refresher refresher, LockedCode code, SelectionQuery<?> query) {
 		this.entities = entities;
 		this.refresher = refresher;
 		this.code = code;
+		this.query = query;
+		// A query with a lock mode would fail for an old version before that can be
+		// refreshed, unless the entity has no lock mode
+		boolean locking = query.getHibernateLockMode() != null && query.getHibernateLockMode() != LockMode.NONE;
 		for (TrackedEntity entity : locking ? entities.all() : List.<TrackedEntity>of()) {
 			if (entity.canBeNewerFor(code) && !entity.lockMode().greaterThan(LockMode.READ) && entity.hasRow()
 					&& entity.inspect().isReloadable()) {
@@ -70,10 +72,7 @@ final class QueryRun {
 		else {
 			collect((result instanceof Optional<?> optional) ? optional.orElse(null) : result, returned);
 		}
-		returned.forEach((entity) -> entity.askedBy(this.code));
-		returned.removeIf((entity) -> !this.lowered.containsKey(entity)
-				&& (!entity.canBeNewerFor(this.code) || entity.wasLeftBy(this.code)));
-		this.refresher.refreshQueried(returned, this.code);
+		this.refresher.refreshRead(returned, this.lowered.keySet(), this.query::list, this.code);
 	}
 
 	private void collect(@Nullable Object row, Set<TrackedEntity> returned) {

@@ -2,17 +2,21 @@ package io.distributedlock.transaction.hibernate;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 
 import org.hibernate.CacheMode;
+import org.hibernate.FlushMode;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.resource.jdbc.spi.LogicalConnectionImplementor;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Brings entities from before a lock up to date. How much it may change depends on the
@@ -56,9 +60,8 @@ final class Refresher {
 		for (TrackedEntity entity : NamedEntities.of(call, this.entities)) {
 			boolean fromThisConnection = connected
 					&& (!this.session.isTransactionInProgress() || entity.lockMode() != LockMode.NONE);
-			if (entity.canBeNewerFor(code) && !entity.wasLeftBy(code) && isReloadable(entity, code)
-					&& !code.hasSnapshot() && (!routed || fromThisConnection) && !entity.type().isVersioned()
-					&& !entity.entry().isReadOnly()) {
+			if (entity.canBeNewerFor(code) && isReloadable(entity, code) && !code.hasSnapshot()
+					&& (!routed || fromThisConnection) && !entity.isVersioned() && !entity.entry().isReadOnly()) {
 				due.add(entity);
 			}
 		}
@@ -66,7 +69,7 @@ final class Refresher {
 			return;
 		}
 		try {
-			refresh(due, Reason.NAMED, code);
+			refresh(due, Reason.NAMED, null, code);
 		}
 		finally {
 			this.session.afterOperation(true);
@@ -77,54 +80,26 @@ final class Refresher {
 	}
 
 	/**
-	 * Refresh an entity that locked code looks up by its id.
+	 * Refresh the entities that locked code has found or queried, and their children, as
+	 * a total may be computed from them.
+	 * @param locked those whose rows the query has just locked
+	 * @param query repeats the query, if any
 	 */
-	void refreshFound(TrackedEntity entity, LockedCode code) {
-		entity.askedBy(code);
-		if (entity.canBeNewerFor(code) && isReloadable(entity, code)) {
-			refresh(List.of(entity), Reason.FOUND, code);
-		}
-		refreshElements(List.of(entity), code);
-	}
-
-	/**
-	 * Refresh the entities that a query of locked code has returned.
-	 */
-	void refreshQueried(Collection<TrackedEntity> returned, LockedCode code) {
-		List<TrackedEntity> due = returned.stream().filter((entity) -> isReloadable(entity, code)).toList();
-		// Hibernate would have compared the version of a row that the query has locked
-		refresh(due.stream().filter(Refresher::isLockedVersion).toList(), Reason.FOUND, code);
-		refresh(due.stream().filter((entity) -> !isLockedVersion(entity)).toList(), Reason.QUERIED, code);
-		refreshElements(due, code);
-	}
-
-	private static boolean isLockedVersion(TrackedEntity entity) {
-		return entity.type().isVersioned() && entity.lockMode().greaterThan(LockMode.READ);
-	}
-
-	/**
-	 * Refresh the children of current entities, as a total may be computed from them.
-	 */
-	private void refreshElements(Collection<TrackedEntity> owners, LockedCode code) {
-		Set<TrackedEntity> seen = new LinkedHashSet<>(owners);
-		List<TrackedEntity> level = List.copyOf(owners);
-		while (!level.isEmpty()) {
-			List<LoadedEntity> parents = level.stream()
+	void refreshRead(Collection<TrackedEntity> read, Set<TrackedEntity> locked, @Nullable Runnable query,
+			LockedCode code) {
+		read.forEach((entity) -> entity.askedBy(code));
+		refresh(read.stream()
+			.filter((entity) -> (entity.canBeNewerFor(code) || locked.contains(entity)) && isReloadable(entity, code))
+			.toList(), Reason.READ, query, code);
+		Set<TrackedEntity> seen = new HashSet<>(read);
+		for (List<TrackedEntity> level = List.copyOf(read); !level.isEmpty();) {
+			level = level.stream()
 				.filter((owner) -> owner.type().hasCollections() && owner.hasRow() && !owner.isOlderThan(code))
-				.map(TrackedEntity::inspect)
+				.flatMap((owner) -> owner.inspect().children())
+				.flatMap((element) -> Stream.ofNullable(this.entities.find(element)))
+				.filter((child) -> child.canBeNewerFor(code) && seen.add(child) && child.inspect().isReloadable())
 				.toList();
-			List<TrackedEntity> children = new ArrayList<>();
-			for (LoadedEntity parent : parents) {
-				for (Object element : parent.children()) {
-					TrackedEntity child = this.entities.find(element);
-					if (child != null && child.canBeNewerFor(code) && !child.wasLeftBy(code) && seen.add(child)
-							&& child.inspect().isReloadable()) {
-						children.add(child);
-					}
-				}
-			}
-			refresh(children, Reason.ELEMENT, code);
-			level = children;
+			refresh(level, Reason.ELEMENT, query, code);
 		}
 	}
 
@@ -137,12 +112,12 @@ final class Refresher {
 			code.call()
 				.report(("an entity of type %s was changed before the lock, and keeps its old data so that the change "
 						+ "is not dropped. If the lock protects this entity, change it only inside the lock.")
-					.formatted(loaded.typeName()));
+					.formatted(entity.type().getEntityName()));
 		}
 		return loaded.isReloadable();
 	}
 
-	private void refresh(List<TrackedEntity> due, Reason reason, LockedCode code) {
+	private void refresh(List<TrackedEntity> due, Reason reason, @Nullable Runnable query, LockedCode code) {
 		if (due.isEmpty()) {
 			return;
 		}
@@ -150,10 +125,25 @@ final class Refresher {
 		due.forEach((entity) -> byType.computeIfAbsent(entity.type(), (type) -> new ArrayList<>()).add(entity));
 		Set<String> problems = new LinkedHashSet<>();
 		whileActive(() -> byType.values().forEach((group) -> this.tables.read(this.session, group.get(0), () -> {
+			Map<TrackedEntity, LoadedEntity> current = new LinkedHashMap<>();
 			boolean anyChanged = false;
-			for (TrackedEntity entity : outdated(group, reason, problems)) {
-				anyChanged |= reload(entity, reason, code, problems);
+			for (Map.Entry<TrackedEntity, Boolean> each : compare(group, reason, problems).entrySet()) {
+				TrackedEntity entity = each.getKey();
+				LoadedEntity before = entity.inspect();
+				if (!each.getValue() || reloadRow(entity, before, reason, problems)) {
+					current.put(entity, before);
+					anyChanged |= each.getValue() && !before.hasValuesOf(entity.inspect());
+				}
 			}
+			try {
+				if (reason != Reason.NAMED) {
+					LoadedEntity.reloadCollections(current.values(), query);
+				}
+			}
+			finally {
+				current.keySet().forEach(TrackedEntity::managedAnew);
+			}
+			current.forEach((entity, before) -> entity.reloaded(before, code, this.entities.now()));
 			if (anyChanged) {
 				LoadedEntity.rehashSets(this.session);
 			}
@@ -163,8 +153,10 @@ final class Refresher {
 
 	private void whileActive(Runnable action) {
 		CacheMode cacheMode = this.session.getCacheMode();
+		FlushMode flushMode = this.session.getHibernateFlushMode();
 		// The second-level cache may be as old as the context
 		this.session.setCacheMode(CacheMode.IGNORE);
+		this.session.setHibernateFlushMode(FlushMode.MANUAL);
 		this.active = true;
 		try {
 			action.run();
@@ -178,94 +170,63 @@ final class Refresher {
 		finally {
 			this.active = false;
 			this.session.setCacheMode(cacheMode);
+			this.session.setHibernateFlushMode(flushMode);
 		}
 	}
 
 	/**
-	 * Select the entities to reload. One query compares all of them with their rows,
-	 * unless to reload is as cheap and cannot hurt.
+	 * Select the entities that may be refreshed. One query compares all of them with
+	 * their rows, unless to reload is as cheap and cannot hurt.
+	 * @return these entities, each with whether its row must be reloaded
 	 */
-	private List<TrackedEntity> outdated(List<TrackedEntity> group, Reason reason, Set<String> problems) {
-		if (reason == Reason.FOUND
-				|| (group.size() == 1 && reason != Reason.ELEMENT && group.get(0).inspect().isFlat())) {
-			return group;
+	private Map<TrackedEntity, Boolean> compare(List<TrackedEntity> group, Reason reason, Set<String> problems) {
+		TrackedEntity first = group.get(0);
+		if (group.size() == 1 && (reason == Reason.READ || (reason == Reason.NAMED && first.inspect().isFlat()))
+				&& !LoadedEntity.hasTransientFields(first.instance().getClass())) {
+			return Map.of(first, true);
 		}
-		List<TrackedEntity> outdated = new ArrayList<>();
+		Map<TrackedEntity, Boolean> selected = new LinkedHashMap<>();
 		try (StoredRows rows = new StoredRows(this.session)) {
-			List<Object> ids = group.stream().map((entity) -> entity.entry().getId()).toList();
-			rows.readAll(group.get(0).type(), ids);
+			rows.readAll(first.type(), group.stream().map((entity) -> entity.entry().getId()).toList());
 			for (TrackedEntity entity : group) {
 				LoadedEntity loaded = entity.inspect();
 				LoadedEntity row = rows.get(entity.type(), entity.entry().getId());
-				if (row == null || !loaded.hasElementsOf(row)) {
-					// The caller may have fetched a part of a collection on purpose
-					leave(entity, reason, row != null && !loaded.hasValuesOf(row), problems);
+				if (reason == Reason.ELEMENT && row != null && entity.isVersioned()
+						&& loaded.wouldUndoChangeIn(row, null)) {
+					problems.add(("an entity of type %s was read before the lock, and another writer has changed it "
+							+ "since. Find it by its id inside the lock.")
+						.formatted(entity.type().getEntityName()));
 				}
-				else if (loaded.hasValuesOf(row)) {
-					entity.confirm(this.entities.now());
-				}
-				else if ((reason == Reason.ELEMENT && entity.type().isVersioned())
-						|| (reason == Reason.NAMED && loaded.differsInSettableEmbeddable(row))) {
-					leave(entity, reason, true, problems);
-				}
-				else {
-					outdated.add(entity);
+				else if (reason != Reason.NAMED
+						|| (row != null && loaded.hasElementsOf(row) && !loaded.differsInSettableEmbeddable(row))) {
+					selected.put(entity, row == null || !loaded.hasValuesOf(row));
 				}
 			}
 		}
-		return outdated;
-	}
-
-	private void leave(TrackedEntity entity, Reason reason, boolean outdated, Set<String> problems) {
-		// The code of a call that names an entity may yet ask for it
-		if (reason != Reason.NAMED) {
-			entity.leave(this.entities.now());
-			if (outdated) {
-				problems.add(("an entity of type %s was read before the lock, and another writer has changed it since. "
-						+ "Find it by its id inside the lock.")
-					.formatted(entity.type().getEntityName()));
-			}
-		}
+		return selected;
 	}
 
 	/**
-	 * Reload an entity, and return whether it has got other values.
+	 * Reload the row of an entity, and return whether that was possible.
 	 */
-	private boolean reload(TrackedEntity entity, Reason reason, LockedCode code, Set<String> problems) {
-		LoadedEntity before = entity.inspect();
+	private boolean reloadRow(TrackedEntity entity, LoadedEntity before, Reason reason, Set<String> problems) {
 		boolean found;
 		try {
 			found = before.reloadRow();
 		}
 		catch (UnsupportedOperationException ex) {
-			entity.managedAnew();
-			entity.leave(this.entities.now());
 			problems
 				.add("Hibernate cannot reload entities of type %s with their loader. Read them only inside the lock."
-					.formatted(before.typeName()));
+					.formatted(entity.type().getEntityName()));
 			return false;
 		}
-		catch (RuntimeException ex) {
+		finally {
 			entity.managedAnew();
-			throw ex;
 		}
-		if (!found) {
-			entity.managedAnew();
-			if (reason == Reason.FOUND) {
-				before.hide(this.deleted);
-			}
-			return false;
+		if (!found && reason == Reason.READ) {
+			before.hide(this.deleted);
 		}
-		if (reason == Reason.FOUND) {
-			try {
-				before.reloadCollections();
-			}
-			finally {
-				entity.managedAnew();
-			}
-		}
-		entity.reloaded(before, code, this.entities.now());
-		return !before.hasValuesOf(entity.inspect());
+		return found;
 	}
 
 	/**
@@ -280,19 +241,13 @@ final class Refresher {
 		NAMED,
 
 		/**
-		 * The code looks it up by its id, and gets what a new session would.
+		 * The code finds or queries it, and gets what a new session would.
 		 */
-		FOUND,
+		READ,
 
 		/**
-		 * A query returns it. Its collections stay as they are, since the query may
-		 * filter them.
-		 */
-		QUERIED,
-
-		/**
-		 * It is in a collection of an entity that the code reads. Its version and its
-		 * collections stay as they are.
+		 * It is in a collection of an entity that the code reads. Its version stays as it
+		 * is.
 		 */
 		ELEMENT
 

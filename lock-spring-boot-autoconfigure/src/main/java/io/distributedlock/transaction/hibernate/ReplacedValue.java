@@ -1,17 +1,15 @@
 package io.distributedlock.transaction.hibernate;
 
-import org.hibernate.type.Type;
+import java.util.function.BooleanSupplier;
 
 /**
- * An embeddable or other mutable value that a refresh has replaced in its entity. The
- * caller may still have a reference to it. It is not updated in place, because entities
- * may share it.
+ * A mutable value, or the elements of a collection, that a reload has replaced. The
+ * caller may still have a reference or an iterator. They are not updated in place,
+ * because entities may share a value, and a loop over the collection would fail.
  *
- * @param attribute the name of its attribute
- * @param type the type of that attribute
- * @param value the value that the entity no longer has
- * @param content a copy of what it contained then
- * @param call the call whose code had the entity refreshed
+ * @param attribute the name of the attribute
+ * @param changed tells whether what the entity no longer has was changed since
+ * @param call the call whose code had the entity reloaded
  */
-record ReplacedValue(String attribute, Type type, Object value, Object content, LockedCall call) {
+record ReplacedValue(String attribute, BooleanSupplier changed, LockedCall call) {
 }

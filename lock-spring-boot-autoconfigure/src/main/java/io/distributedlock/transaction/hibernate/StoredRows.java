@@ -1,7 +1,10 @@
 package io.distributedlock.transaction.hibernate;
 
+import java.sql.PreparedStatement;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 import jakarta.persistence.EntityManager;
 import org.hibernate.CacheMode;
@@ -16,7 +19,10 @@ import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.graph.GraphSemantic;
 import org.hibernate.graph.spi.RootGraphImplementor;
 import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.persister.entity.UnionSubclassEntityPersister;
 import org.jspecify.annotations.Nullable;
+
+import org.springframework.jdbc.core.PreparedStatementCallback;
 
 /**
  * Reads rows for a comparison, without touching the entities of a session. It loads them
@@ -57,6 +63,18 @@ final class StoredRows implements AutoCloseable {
 	 * @return the row, or null if there is none
 	 */
 	@Nullable LoadedEntity read(EntityPersister type, Object id, LockMode mode) {
+		if (mode != LockMode.NONE && type instanceof UnionSubclassEntityPersister union && union.hasSubclasses()) {
+			// Hibernate reads this type from a union of tables, which cannot be locked
+			execute(this.session,
+					"select 1 from %s where %s=?%s".formatted(type.getMappedTableDetails().getTableName(),
+							String.join("=? and ", union.getIdentifierColumnNames()),
+							this.session.getJdbcServices().getDialect().getForUpdateString()),
+					(statement) -> {
+						type.getIdentifierType().nullSafeSet(statement, id, 1, this.session);
+						return statement.execute();
+					});
+			return read(type, id, LockMode.NONE);
+		}
 		Runnable load = () -> withoutAssociations(type, () -> type.load(id, null, mode, this.session));
 		load.run();
 		PersistenceContext context = this.session.getPersistenceContextInternal();
@@ -98,6 +116,22 @@ final class StoredRows implements AutoCloseable {
 		}
 		finally {
 			this.session.getLoadQueryInfluencers().getEffectiveEntityGraph().clear();
+		}
+	}
+
+	/**
+	 * Run a statement on the connection of a session.
+	 */
+	static <T> T execute(SessionImplementor session, String sql, PreparedStatementCallback<T> action) {
+		PreparedStatement statement = session.getJdbcCoordinator().getStatementPreparer().prepareStatement(sql);
+		try {
+			return Objects.requireNonNull(action.doInPreparedStatement(statement));
+		}
+		catch (SQLException ex) {
+			throw session.getJdbcServices().getSqlExceptionHelper().convert(ex, "Could not compare a row", sql);
+		}
+		finally {
+			session.getJdbcCoordinator().getLogicalConnection().getResourceRegistry().release(statement);
 		}
 	}
 

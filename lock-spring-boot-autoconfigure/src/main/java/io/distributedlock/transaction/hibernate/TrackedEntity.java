@@ -2,7 +2,7 @@ package io.distributedlock.transaction.hibernate;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
+import java.util.UUID;
 
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
@@ -20,19 +20,18 @@ final class TrackedEntity {
 
 	private final Object instance;
 
+	private final @Nullable String key;
+
 	private EntityEntry entry;
 
 	private long readAt;
 
-	/**
-	 * When it was last found to be outdated, but had to be left as it is.
-	 */
-	private long leftAt;
+	private final Fingerprint fingerprint;
 
 	/**
-	 * The pending changes, as they were last noted.
+	 * Whether it had changes that were not flushed, when it was last looked at.
 	 */
-	private Map<Object, Object> changes = Map.of();
+	private boolean pending;
 
 	private int timesChanged;
 
@@ -59,12 +58,22 @@ final class TrackedEntity {
 	TrackedEntity(SessionImplementor session, Object instance, EntityEntry entry, long readAt) {
 		this.session = session;
 		this.instance = instance;
+		Object id = entry.getId();
+		this.key = (id instanceof Number || id instanceof String || id instanceof UUID) ? id.toString() : null;
 		this.entry = entry;
 		this.readAt = readAt;
+		this.fingerprint = new Fingerprint(session);
 	}
 
 	Object instance() {
 		return this.instance;
+	}
+
+	/**
+	 * Return the id as the key of a lock would spell it, if it can.
+	 */
+	@Nullable String key() {
+		return this.key;
 	}
 
 	EntityEntry entry() {
@@ -73,6 +82,10 @@ final class TrackedEntity {
 
 	EntityPersister type() {
 		return this.entry.getPersister();
+	}
+
+	boolean isVersioned() {
+		return LoadedEntity.isVersioned(type());
 	}
 
 	LockMode lockMode() {
@@ -111,27 +124,17 @@ final class TrackedEntity {
 				&& mode != LockMode.OPTIMISTIC_FORCE_INCREMENT;
 	}
 
-	boolean wasLeftBy(LockedCode code) {
-		return this.leftAt >= code.lockedAt();
-	}
-
-	void leave(long now) {
-		this.leftAt = now;
-	}
-
 	/**
 	 * Ascribe the changes since the last call to some code.
 	 * @param code the locked code, or null for the code of its callers
 	 */
 	void noteChanges(@Nullable LockedCode code) {
-		boolean mayHaveChanges = Hibernate.isInitialized(this.instance)
-				&& !LoadedEntity.isPlainlyUnchanged(this.instance, this.entry)
-				&& LoadedEntity.hasRow(this.session, this.instance, this.entry);
-		Map<Object, Object> current = mayHaveChanges ? inspect().changes(this.changes) : Map.of();
-		if (!current.isEmpty() && !this.changes.entrySet().containsAll(current.entrySet())) {
-			noteChange(code);
+		if (Hibernate.isInitialized(this.instance) && this.fingerprint.update(type(), this.instance)) {
+			updatePending();
+			if (this.pending) {
+				noteChange(code);
+			}
 		}
-		setChanges(current);
 	}
 
 	/**
@@ -141,6 +144,9 @@ final class TrackedEntity {
 		this.timesChanged++;
 		if (this.versionSeenBy != null && this.versionSeenBy.hasEnded()) {
 			this.changedByCaller = true;
+		}
+		else if (this.versionSeenBy != null && this.versionSeenBy.isInCallersTransaction()) {
+			this.versionSeenBy.call().warnOfVersion();
 		}
 		if (code != null && needsGuardIn(code)) {
 			this.changedBlindlyBy = code.call();
@@ -168,15 +174,16 @@ final class TrackedEntity {
 	}
 
 	/**
-	 * Accept what a flush and its callbacks have done to the entity.
+	 * Accept what a flush, a reload and their callbacks have done to the entity.
 	 */
-	void flushed() {
-		setChanges(inspect().changes(this.changes));
+	void acceptChanges() {
+		this.fingerprint.update(type(), this.instance);
+		updatePending();
 	}
 
-	private void setChanges(Map<Object, Object> current) {
-		this.changes = current;
-		if (current.isEmpty()) {
+	private void updatePending() {
+		this.pending = hasRow() && inspect().hasChanges();
+		if (!this.pending) {
 			this.changedBlindlyBy = null;
 			this.changedAfterUndoBy = null;
 			this.changedByCaller = false;
@@ -184,7 +191,7 @@ final class TrackedEntity {
 	}
 
 	boolean isWatched() {
-		return !this.changes.isEmpty() || this.versionSeenBy != null || !this.replaced.isEmpty();
+		return this.pending || this.versionSeenBy != null || !this.replaced.isEmpty();
 	}
 
 	/**
@@ -233,12 +240,8 @@ final class TrackedEntity {
 		this.entry = this.session.getPersistenceContextInternal().getEntry(this.instance);
 	}
 
-	void confirm(long now) {
-		this.readAt = now;
-	}
-
 	/**
-	 * Note that the entity was loaded again.
+	 * Note that the entity is current.
 	 * <p>
 	 * If its version has advanced, and the locked code neither changes nor returns it,
 	 * the caller gets it back as it was. To refuse later changes would not be enough: a
@@ -250,16 +253,16 @@ final class TrackedEntity {
 		LockedCode earlierSeenBy = this.versionSeenBy;
 		List<ReplacedValue> earlierReplaced = this.replaced;
 		int changed = this.timesChanged;
-		managedAnew();
+		acceptChanges();
 		this.readAt = now;
 		this.replaced = new ArrayList<>(earlierReplaced);
 		this.replaced.addAll(before.replacedValues(code.call()));
 		Object version = this.entry.getVersion();
-		boolean advanced = !before.hasVersion(version);
+		boolean advanced = isVersioned() && before.wouldUndoChangeIn(inspect(), null);
 		if (advanced) {
 			this.versionSeenBy = code;
 		}
-		if (!advanced && !before.hasReloadedCollections()) {
+		if (!advanced && before.replacedCollections().findAny().isEmpty()) {
 			return;
 		}
 		code.giveBackAtEnd((returned) -> {
@@ -275,6 +278,7 @@ final class TrackedEntity {
 			}
 			if (before.restoreCollections(whole, returned) || whole) {
 				this.readAt = earlierRead;
+				acceptChanges();
 			}
 		});
 	}

@@ -12,7 +12,6 @@ import jakarta.persistence.Query;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.hibernate.Hibernate;
-import org.hibernate.LockMode;
 import org.hibernate.SessionEventListener;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -31,6 +30,14 @@ import org.jspecify.annotations.Nullable;
 final class TrackedSession implements SessionEventListener {
 
 	private static final Log logger = LogFactory.getLog(TrackedSession.class);
+
+	/**
+	 * A warning is due after so many locks, each of which had to compare so many
+	 * entities.
+	 */
+	private static final int MANY_LOCKS = 100;
+
+	private static final int MANY_ENTITIES = 1000;
 
 	/**
 	 * The running code, with the innermost last.
@@ -52,10 +59,7 @@ final class TrackedSession implements SessionEventListener {
 
 	private final Runnable onClose;
 
-	/**
-	 * The call that gets a warning if its code reads from the snapshot.
-	 */
-	private @Nullable LockedCode afterFirstRead;
+	private int costlyLocks;
 
 	/**
 	 * Whether the latest flush is the one that precedes a query.
@@ -99,10 +103,9 @@ final class TrackedSession implements SessionEventListener {
 			call.keys().forEach((key) -> this.keptSince.put(key, lockedAt));
 		}
 		LockedCode code = new LockedCode(call, (outer != null) ? Math.max(lockedAt, outer.lockedAt()) : lockedAt,
-				call.hasSnapshot());
-		if (code.hasSnapshot() && this.session.isTransactionInProgress()
-				&& this.entities.all().stream().anyMatch((each) -> each.lockMode() != LockMode.NONE)) {
-			this.afterFirstRead = code;
+				this.session.isTransactionInProgress());
+		if (this.entities.all().size() >= MANY_ENTITIES && ++this.costlyLocks == MANY_LOCKS) {
+			call.warnOfCost();
 		}
 		this.refresher.refreshNamed(call, code, routed);
 		this.running.add(code);
@@ -115,11 +118,6 @@ final class TrackedSession implements SessionEventListener {
 				this.entities.noteChanges(innermost());
 				if (code.hasAnythingToGiveBack()) {
 					code.giveBack(returnedBy(code)::contains);
-				}
-				if (code.hasSnapshot() && this.session.isTransactionInProgress()
-						&& context().getNumberOfManagedEntities() == 0) {
-					// The transaction may use plain JDBC, whose writes are not checked
-					code.call().warnOfSnapshot();
 				}
 			}
 		}
@@ -169,12 +167,11 @@ final class TrackedSession implements SessionEventListener {
 		if (code == null || isBusy() || this.session.getLoadQueryInfluencers().hasEnabledCascadingFetchProfile()) {
 			return;
 		}
-		warnOfSnapshot(code);
 		EntityPersister type = this.session.getFactory().getMappingMetamodel().findEntityDescriptor(entityName);
 		if (type != null && type.getIdentifierType().getReturnedClass().isInstance(id)) {
 			TrackedEntity entity = this.entities.find(context().getEntity(this.session.generateEntityKey(id, type)));
 			if (entity != null) {
-				this.refresher.refreshFound(entity, code);
+				this.refresher.refreshRead(List.of(entity), Set.of(), null, code);
 			}
 		}
 	}
@@ -193,18 +190,8 @@ final class TrackedSession implements SessionEventListener {
 		if (code == null || !this.session.isOpen() || isBusy()) {
 			return null;
 		}
-		warnOfSnapshot(code);
 		return (query instanceof SelectionQuery<?> selection)
-				? new QueryRun(this.entities, this.refresher, code,
-						selection.getHibernateLockMode() != null && selection.getHibernateLockMode() != LockMode.NONE)
-				: null;
-	}
-
-	private void warnOfSnapshot(LockedCode code) {
-		if (code.equals(this.afterFirstRead) && code.hasSnapshot()) {
-			this.afterFirstRead = null;
-			code.call().warnOfSnapshot();
-		}
+				? new QueryRun(this.entities, this.refresher, code, selection) : null;
 	}
 
 	@Override
@@ -230,7 +217,7 @@ final class TrackedSession implements SessionEventListener {
 
 	@Override
 	public void flushEnd(int entityCount, int collectionCount) {
-		this.entities.watched().forEach(TrackedEntity::flushed);
+		this.entities.watched().forEach(TrackedEntity::acceptChanges);
 	}
 
 	@Override

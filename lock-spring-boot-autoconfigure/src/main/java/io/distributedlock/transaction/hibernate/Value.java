@@ -1,12 +1,13 @@
 package io.distributedlock.transaction.hibernate;
 
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Objects;
 import java.util.function.BiPredicate;
 
 import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
+import org.hibernate.metamodel.mapping.EmbeddableMappingType;
+import org.hibernate.metamodel.mapping.EmbeddableValuedModelPart;
+import org.hibernate.metamodel.mapping.ModelPart;
 import org.hibernate.property.access.internal.PropertyAccessStrategyBackRefImpl;
 import org.hibernate.type.BasicType;
 import org.hibernate.type.ComponentType;
@@ -19,55 +20,40 @@ import org.jspecify.annotations.Nullable;
  * query: entities and embeddables need not define equality.
  *
  * @param value the value
- * @param type its mapping
- * @param factory the factory of that mapping
+ * @param type its type
+ * @param mapping leads to its columns, if they are needed and it has any
+ * @param factory the factory of that type
  */
-record Value(@Nullable Object value, Type type, SessionFactoryImplementor factory) {
+record Value(@Nullable Object value, Type type, @Nullable ModelPart mapping, SessionFactoryImplementor factory) {
 
 	/**
-	 * Return whether a row has this value, which the database may have rounded when the
-	 * application wrote it.
+	 * Return whether an object is a value, and not one of Hibernate's placeholders.
 	 */
-	boolean isStoredAs(Value stored) {
-		return matches(stored,
-				(mine, theirs) -> mine.isEqualPart(theirs) || (mine.type instanceof BasicType<?> basic
-						&& Rounding.explains((mine.value != null) ? column(basic, mine.value) : null,
-								(theirs.value != null) ? column(basic, theirs.value) : null)));
+	static boolean isKnown(@Nullable Object value) {
+		return value != LazyPropertyInitializer.UNFETCHED_PROPERTY
+				&& value != PropertyAccessStrategyBackRefImpl.UNKNOWN;
 	}
 
 	/**
-	 * Return a copy that equals a later copy unless the value has changed in between.
+	 * Return whether a row has this value, perhaps in the form of its column.
 	 */
-	List<Object> copy() {
-		List<Object> parts = new ArrayList<>();
-		if (this.type instanceof ComponentType component && isKnown()) {
-			for (int i = 0; i < component.getSubtypes().length; i++) {
-				parts.addAll(part(component, i).copy());
-			}
-		}
-		else if (this.type.isAssociationType() || this.value == null || !isKnown()) {
-			parts.add(new Identity(this.value));
-		}
-		else {
-			parts.add(new Value(this.type.deepCopy(this.value, this.factory), this.type, this.factory));
-		}
-		return parts;
-	}
-
-	private boolean isKnown() {
-		return this.value != LazyPropertyInitializer.UNFETCHED_PROPERTY
-				&& this.value != PropertyAccessStrategyBackRefImpl.UNKNOWN;
+	boolean isStoredAs(Value stored, StoredForm form) {
+		return matches(stored, (mine, theirs) -> mine.isEqualPart(theirs) || form.explains(mine, theirs));
 	}
 
 	private Value part(ComponentType component, int index) {
+		EmbeddableMappingType parts = (this.mapping instanceof EmbeddableValuedModelPart embeddable)
+				? embeddable.getEmbeddableTypeDescriptor() : null;
 		return new Value((this.value != null) ? component.getPropertyValue(this.value, index) : null,
-				component.getSubtypes()[index], this.factory);
+				component.getSubtypes()[index],
+				(parts != null && parts.getAggregateMapping() == null) ? parts.getAttributeMapping(index) : null,
+				this.factory);
 	}
 
 	private boolean matches(Value other, BiPredicate<Value, Value> parts) {
-		// Collections have rows of their own, and @Any compares only within a session
-		if (this.value == other.value || !isKnown() || !other.isKnown() || this.type.isCollectionType()
-				|| this.type.isAnyType()) {
+		// Collections have rows of their own
+		if (this.value == other.value || !isKnown(this.value) || !isKnown(other.value)
+				|| this.type.isCollectionType()) {
 			return true;
 		}
 		if (!(this.type instanceof ComponentType component)) {
@@ -82,29 +68,35 @@ record Value(@Nullable Object value, Type type, SessionFactoryImplementor factor
 	}
 
 	private boolean isEqualPart(Value other) {
-		return this.value != null && other.value != null
-				&& (this.type.isEqual(this.value, other.value, this.factory) || (this.type instanceof BasicType<?> basic
-						&& Objects.deepEquals(column(basic, this.value), column(basic, other.value))));
+		return this.value != null && other.value != null && !this.type.isAnyType()
+				&& (this.type.isEqual(this.value, other.value, this.factory)
+						|| (this.type instanceof BasicType<?> && Objects.deepEquals(column(), other.column())));
 	}
 
 	/**
-	 * Return a value as it is stored. The class of a converted or JSON attribute often
-	 * has no {@code equals}, and would always count as changed.
+	 * Return the value as it is sent to the database. The class of a converted or JSON
+	 * attribute often has no {@code equals}, and would always count as changed.
 	 */
 	@SuppressWarnings("unchecked")
-	private static <T> @Nullable Object column(BasicType<T> type, Object value) {
-		return (type.getJavaTypeDescriptor() instanceof FormatMapperBasedJavaType<T> format)
-				? format.toString((T) value) : type.convertToRelationalValue(value);
+	@Nullable Object column() {
+		if (this.value == null || !(this.type instanceof BasicType<?> basic)) {
+			return this.value;
+		}
+		return (basic.getJavaTypeDescriptor() instanceof FormatMapperBasedJavaType<?> format)
+				? ((FormatMapperBasedJavaType<Object>) format).toString(this.value)
+				: basic.convertToRelationalValue(this.value);
 	}
 
 	@Override
 	public boolean equals(@Nullable Object other) {
-		return other instanceof Value that && matches(that, Value::isEqualPart);
+		// @Any compares only within a session
+		return other instanceof Value that
+				&& matches(that, (mine, theirs) -> mine.type.isAnyType() || mine.isEqualPart(theirs));
 	}
 
 	@Override
 	public int hashCode() {
-		if (this.type instanceof ComponentType component && isKnown()) {
+		if (this.type instanceof ComponentType component && isKnown(this.value)) {
 			int hash = 0;
 			for (int i = 0; i < component.getSubtypes().length; i++) {
 				hash = 31 * hash + part(component, i).hashCode();
@@ -112,22 +104,8 @@ record Value(@Nullable Object value, Type type, SessionFactoryImplementor factor
 			return hash;
 		}
 		// A mutable value may be equal by its column alone
-		return (this.value == null || !isKnown() || this.type.isCollectionType() || this.type.isAnyType()
+		return (this.value == null || !isKnown(this.value) || this.type.isCollectionType() || this.type.isAnyType()
 				|| this.type.isMutable()) ? 0 : this.type.getHashCode(this.value, this.factory);
-	}
-
-	private record Identity(@Nullable Object value) {
-
-		@Override
-		public boolean equals(@Nullable Object other) {
-			return other instanceof Identity that && this.value == that.value;
-		}
-
-		@Override
-		public int hashCode() {
-			return System.identityHashCode(this.value);
-		}
-
 	}
 
 }

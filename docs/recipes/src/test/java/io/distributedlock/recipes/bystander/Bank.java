@@ -76,6 +76,7 @@ final class Bank implements AutoCloseable {
 
 	void fillTables() {
 		this.database.batchUpdate("delete from line", "delete from bill", "delete from savings", "delete from account",
+				"delete from booking_stops", "delete from booking", "delete from fee", "delete from fine",
 				"delete from customer_visits", "delete from customer",
 				"insert into customer (id, house) values (1, 1), (2, 2)",
 				"insert into customer_visits (customer_id, visits) values (1, 1), (2, 2)",

@@ -1,7 +1,14 @@
 package io.distributedlock.recipes.bystander;
 
+import java.math.BigDecimal;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.OffsetDateTime;
+import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 import jakarta.persistence.CascadeType;
 import jakarta.persistence.Column;
@@ -18,7 +25,11 @@ import jakarta.persistence.OneToMany;
 import jakarta.persistence.OrderBy;
 import jakarta.persistence.Version;
 import org.hibernate.annotations.Immutable;
+import org.hibernate.annotations.JdbcTypeCode;
 import org.hibernate.annotations.Subselect;
+import org.hibernate.annotations.TimeZoneStorage;
+import org.hibernate.annotations.TimeZoneStorageType;
+import org.hibernate.type.SqlTypes;
 
 /**
  * The entities of an application that keeps accounts.
@@ -94,6 +105,80 @@ final class Books {
 
 		@ManyToOne(fetch = FetchType.LAZY)
 		Bill bill;
+
+	}
+
+	/**
+	 * Has values that the database stores in a form of its own.
+	 */
+	@Entity(name = "booking")
+	static class Booking {
+
+		@Id
+		long id;
+
+		int guests;
+
+		@TimeZoneStorage(TimeZoneStorageType.NORMALIZE_UTC)
+		OffsetDateTime begins;
+
+		ZonedDateTime ends;
+
+		Instant created;
+
+		LocalTime breakfast;
+
+		@Column(columnDefinition = "date")
+		LocalDateTime confirmed;
+
+		@Column(precision = 10, scale = 2)
+		BigDecimal price;
+
+		Double deposit;
+
+		Float area;
+
+		@Column(columnDefinition = "char(5)")
+		String room;
+
+		String note;
+
+		@JdbcTypeCode(SqlTypes.JSON)
+		String wishes;
+
+		@JdbcTypeCode(SqlTypes.JSON)
+		Map<String, Object> extras;
+
+		@Embedded
+		Position position;
+
+		@ElementCollection
+		List<Position> stops = new ArrayList<>();
+
+	}
+
+	@Embeddable
+	static class Position {
+
+		@Column(columnDefinition = "decimal(9,6)")
+		Double latitude;
+
+	}
+
+	@Entity(name = "fee")
+	@Inheritance(strategy = InheritanceType.TABLE_PER_CLASS)
+	static class Fee {
+
+		@Id
+		long id;
+
+		@Column(columnDefinition = "decimal(9,2)")
+		double amount;
+
+	}
+
+	@Entity(name = "fine")
+	static class Fine extends Fee {
 
 	}
 

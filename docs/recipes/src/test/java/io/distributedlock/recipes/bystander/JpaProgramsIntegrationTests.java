@@ -16,7 +16,10 @@ import java.util.function.Consumer;
 import io.distributedlock.LockSpec;
 import io.distributedlock.recipes.bystander.Books.Account;
 import io.distributedlock.recipes.bystander.Books.Bill;
+import io.distributedlock.recipes.bystander.Books.Booking;
 import io.distributedlock.recipes.bystander.Books.Customer;
+import io.distributedlock.recipes.bystander.Books.Fee;
+import io.distributedlock.recipes.bystander.Books.Fine;
 import io.distributedlock.recipes.bystander.Books.Report;
 import io.distributedlock.recipes.database.DatabaseServer;
 import jakarta.persistence.LockModeType;
@@ -125,6 +128,55 @@ class JpaProgramsIntegrationTests {
 			case 2 -> this.bank.locks.acquire(LockSpec.of("number", key)).close();
 			default -> this.bank.locks.acquireAll(List.of(LockSpec.of("number", key), LockSpec.of("print"))).close();
 		}
+	}
+
+	@Test
+	void reloadChangesNothingWithoutASecondWriter() {
+		for (int seed = 0; seed < Integer.getInteger("programs", 20); seed++) {
+			List<String> without = new SavingProgram(this.bank, seed, (subject, code) -> code.run()).run();
+			List<String> with = new SavingProgram(this.bank, seed,
+					(subject, code) -> this.bank.counter.serve(0, subject, code))
+				.run();
+			assertThat(with).as("seed %d", seed).containsExactlyElementsOf(without);
+		}
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "deposit = 10", "note = 'quiet'", "price = 10", "latitude = 10" })
+	void changeOfAnotherWriterIsNotTakenForRounding(String change) {
+		this.bank.database.update(
+				"insert into booking (id, guests, deposit, note, price, latitude) values (1, 0, 10.4, 'quiet ', 10.4, 10.4)");
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> this.bank.inRequest(() -> {
+			Booking booking = this.bank.entities.find(Booking.class, 1L);
+			this.bank.database.update("update booking set " + change);
+			serve("nothing", () -> booking.guests++);
+		}));
+		this.bank.database.update("update booking set deposit = 10.4, note = 'quiet ', price = 10.4, latitude = 10.4");
+		this.bank.inRequest(() -> {
+			Booking booking = this.bank.entities.find(Booking.class, 1L);
+			this.bank.database.update("update booking set " + change);
+			serve(booking, () -> this.bank.entities.find(Booking.class, 1L).guests++);
+		});
+		assertThat(this.bank.database.queryForList("select note from booking where guests = 1 and " + change,
+				String.class))
+			.containsExactly(change.startsWith("note") ? "quiet" : "quiet ");
+	}
+
+	@Test
+	void writesToATablePerClassAreChecked() {
+		for (Fee fee : List.of(new Fee(), new Fine())) {
+			String table = (fee instanceof Fine) ? "fine" : "fee";
+			fee.id = table.length();
+			fee.amount = 1.004;
+			this.bank.inRequest(() -> {
+				this.bank.inTransaction(DEFAULT, () -> this.bank.entities.persist(fee));
+				serve("nothing", () -> fee.amount++);
+				this.bank.database.update("update %s set amount = 50".formatted(table));
+				assertThatExceptionOfType(OptimisticLockingFailureException.class)
+					.isThrownBy(() -> serve("nothing", () -> fee.amount++));
+			});
+		}
+		assertThat(this.bank.trace).anyMatch((each) -> each.matches("select .* from fee .*for .*update.*"));
 	}
 
 	@ParameterizedTest

@@ -1,0 +1,183 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.math.RoundingMode;
+import java.sql.Blob;
+import java.sql.Clob;
+import java.sql.ResultSetMetaData;
+import java.sql.Timestamp;
+import java.sql.Types;
+import java.time.Duration;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.OffsetTime;
+import java.time.ZoneOffset;
+import java.time.temporal.ChronoField;
+import java.time.temporal.TemporalAccessor;
+import java.util.Calendar;
+import java.util.Date;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.metamodel.mapping.SelectableMapping;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.boot.json.JsonParser;
+import org.springframework.boot.json.JsonParserFactory;
+import org.springframework.util.ConcurrentReferenceHashMap;
+
+/**
+ * Recognizes what a column does to a value. An entity keeps the value that the
+ * application wrote, so its row may differ from it without any other writer.
+ * <p>
+ * The values alone do not tell: 10.4 becomes 10 in an integer column, and also when
+ * another writer subtracts 0.4. So if they could be the same, the database is asked for
+ * the type of the column.
+ *
+ * @param session has the connection
+ * @param table the table of all columns, or null if each mapping names its own
+ * @param inDoubt the answer for values that cannot be compared
+ */
+record StoredForm(SessionImplementor session, @Nullable String table, boolean inDoubt) {
+
+	private static final int NANOS = 9;
+
+	/**
+	 * What MySQL and MariaDB return of a {@code float} column.
+	 */
+	private static final MathContext FLOAT_DIGITS = new MathContext(6, RoundingMode.HALF_EVEN);
+
+	private static final Map<SelectableMapping, Column> COLUMNS = new ConcurrentReferenceHashMap<>(4,
+			ConcurrentReferenceHashMap.ReferenceType.WEAK);
+
+	/**
+	 * Return whether the database stores the first of two different values as the second.
+	 */
+	boolean explains(Value mine, Value theirs) {
+		Object written = mine.column();
+		Object stored = theirs.column();
+		if (written == null || stored == null) {
+			return stored == null && (written == null || ("".equals(written)
+					&& this.session.getJdbcServices().getDialect().isEmptyStringTreatedAsNull()));
+		}
+		if (mine.type().isAnyType() || written instanceof Blob || written instanceof Clob) {
+			return this.inDoubt;
+		}
+		Supplier<Column> column = () -> (mine.mapping() instanceof SelectableMapping mapping && !mapping.isFormula())
+				? column(mapping) : new Column(Types.OTHER, "", -1);
+		if (written instanceof String text && stored instanceof String other) {
+			return (text.stripTrailing().equals(other.stripTrailing()) && column.get().isPadded())
+					|| (text.equalsIgnoreCase(other) && column.get().name().equals("uuid"))
+					|| (isSameJson(text, other) && column.get().name().startsWith("json"));
+		}
+		BigDecimal exact = decimal(written);
+		BigDecimal rounded = decimal(stored);
+		if (exact == null || rounded == null) {
+			return false;
+		}
+		if (written instanceof Number number) {
+			int digits = Math.max(rounded.stripTrailingZeros().scale(), 0);
+			float single = ((Number) stored).floatValue();
+			return (isRounded(exact, rounded, digits) && isRounded(exact, rounded, column.get().scale()))
+					|| ((number.floatValue() == single
+							|| new BigDecimal(number.doubleValue()).round(FLOAT_DIGITS).floatValue() == single)
+							&& column.get().isSinglePrecision())
+					|| (number.doubleValue() == rounded.doubleValue()
+							&& column.get().name().matches("double.*|float8"));
+		}
+		// Drivers drop fractions of a second, too, whatever the column can hold
+		return IntStream.rangeClosed(0, NANOS).anyMatch((digits) -> isRounded(exact, rounded, digits))
+				|| (written instanceof LocalDateTime time && time.toLocalDate().atStartOfDay().equals(stored)
+						&& column.get().type() == Types.DATE);
+	}
+
+	private static boolean isRounded(BigDecimal exact, BigDecimal rounded, int digits) {
+		return digits >= 0 && (exact.setScale(digits, RoundingMode.HALF_UP).compareTo(rounded) == 0
+				|| exact.setScale(digits, RoundingMode.DOWN).compareTo(rounded) == 0);
+	}
+
+	private static boolean isSameJson(String one, String other) {
+		try {
+			JsonParser parser = JsonParserFactory.getJsonParser();
+			return one.strip().matches("(?s)[{\\[].*")
+					&& parser.parseList("[" + one + "]").equals(parser.parseList("[" + other + "]"));
+		}
+		catch (IllegalArgumentException ex) {
+			return false;
+		}
+	}
+
+	/**
+	 * Return a number, or the seconds of a time, or null for any other value.
+	 */
+	@SuppressWarnings("JavaUtilDate")
+	private static @Nullable BigDecimal decimal(Object value) {
+		if (value instanceof Number number) {
+			return Double.isFinite(number.doubleValue()) ? new BigDecimal(number.toString()) : null;
+		}
+		if (value instanceof TemporalAccessor time && time.isSupported(ChronoField.INSTANT_SECONDS)) {
+			return decimal(Duration.ofSeconds(time.getLong(ChronoField.INSTANT_SECONDS),
+					time.getLong(ChronoField.NANO_OF_SECOND)));
+		}
+		if (value instanceof Duration time) {
+			return BigDecimal.valueOf(time.getSeconds()).add(BigDecimal.valueOf(time.getNano(), NANOS));
+		}
+		if (value instanceof LocalDateTime time) {
+			return decimal(time.toInstant(ZoneOffset.UTC));
+		}
+		if (value instanceof LocalTime time) {
+			return decimal(time.atDate(LocalDate.EPOCH));
+		}
+		if (value instanceof OffsetTime time) {
+			return decimal(time.withOffsetSameInstant(ZoneOffset.UTC).toLocalTime());
+		}
+		if (value instanceof Date time) {
+			return (time instanceof Timestamp) ? decimal(time.toInstant()) : BigDecimal.valueOf(time.getTime(), 3);
+		}
+		return (value instanceof Calendar time) ? decimal(time.toInstant()) : null;
+	}
+
+	private Column column(SelectableMapping mapping) {
+		Column column = COLUMNS.get(mapping);
+		if (column == null) {
+			column = StoredRows.execute(this.session,
+					"select t.%s from %s t where 1=0".formatted(mapping.getSelectionExpression(),
+							(this.table != null) ? this.table : mapping.getContainingTableExpression()),
+					(statement) -> {
+						ResultSetMetaData result = statement.executeQuery().getMetaData();
+						String name = result.getColumnTypeName(1).toLowerCase(Locale.ROOT);
+						// A floating-point column reports a scale of 0, too
+						boolean fixed = result.getScale(1) > 0
+								|| (result.getPrecision(1) > 0 && name.matches("numeric|number|decimal.*|.*int.*"));
+						return new Column(result.getColumnType(1), name, fixed ? result.getScale(1) : -1);
+					});
+			COLUMNS.put(mapping, column);
+		}
+		return column;
+	}
+
+	/**
+	 * The type of a column.
+	 *
+	 * @param type its code in JDBC
+	 * @param name its name in the database, in lower case
+	 * @param scale the decimal places to which it rounds, or a negative number
+	 */
+	private record Column(int type, String name, int scale) {
+
+		boolean isPadded() {
+			return this.type == Types.CHAR || this.type == Types.NCHAR;
+		}
+
+		boolean isSinglePrecision() {
+			return this.type == Types.REAL || this.name.equals("real");
+		}
+
+	}
+
+}
