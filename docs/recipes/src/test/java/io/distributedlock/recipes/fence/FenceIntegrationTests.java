@@ -315,15 +315,25 @@ class FenceIntegrationTests {
 
 	@Test
 	void holderThatStallsAfterItsCheckDelaysItsSuccessorForALimitedTime() {
+		assertLimitedStall(this.jdbc, this.jpa);
+	}
+
+	@Test
+	@Tag("full")
+	void holderThatStallsInTheCommitOfHibernateDelaysItsSuccessorForALimitedTime() {
+		assertLimitedStall(this.jpa, this.jdbc);
+	}
+
+	private void assertLimitedStall(Instance former, Instance successor) {
 		CompletableFuture<Boolean> checked = new CompletableFuture<>();
 		CompletableFuture<Boolean> resumed = new CompletableFuture<>();
-		this.jdbc.afterCheck = () -> {
+		former.afterCheck = () -> {
 			checked.complete(true);
 			resumed.join();
 		};
-		CompletableFuture<Void> first = run(() -> this.jdbc.wallets().deposit(1, 100));
+		CompletableFuture<Void> first = run(() -> former.wallets().deposit(1, 100));
 		CompletableFuture.anyOf(checked, first).join();
-		Throwable refusal = catchThrowable(() -> this.jpa.wallets().deposit(1, 1));
+		Throwable refusal = catchThrowable(() -> successor.wallets().deposit(1, 1));
 		resumed.complete(true);
 		Throwable failure = catchThrowable(first::join);
 		if (endsStalledSessions()) {

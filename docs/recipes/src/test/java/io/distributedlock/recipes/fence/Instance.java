@@ -9,6 +9,9 @@ import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.recipes.fence.Wallets.Balances;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.resource.transaction.spi.TransactionCoordinator;
+import org.hibernate.resource.transaction.spi.TransactionObserver;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.test.util.TestPropertyValues;
@@ -16,6 +19,7 @@ import org.springframework.context.annotation.AnnotationConfigApplicationContext
 import org.springframework.context.annotation.Configuration;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.orm.jpa.EntityManagerFactoryUtils;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
@@ -45,9 +49,6 @@ final class Instance implements AutoCloseable {
 
 	volatile LongConsumer afterRead = (balance) -> Thread.yield();
 
-	/**
-	 * With JPA, this runs before the check, which is part of Hibernate's commit.
-	 */
 	volatile Runnable afterCheck = Thread::yield;
 
 	volatile Runnable afterRollback = Thread::yield;
@@ -76,12 +77,43 @@ final class Instance implements AutoCloseable {
 
 			@Override
 			public void beforeCommit(TransactionExecution transaction) {
-				Instance.this.afterCheck.run();
+				if (factory != null) {
+					afterCheckOfHibernate(factory);
+				}
+				else {
+					Instance.this.afterCheck.run();
+				}
 			}
 
 			@Override
 			public void afterRollback(TransactionExecution transaction, @Nullable Throwable failure) {
 				Instance.this.afterRollback.run();
+			}
+
+		});
+	}
+
+	/**
+	 * The check is part of Hibernate's commit, so only a later observer follows it.
+	 */
+	private void afterCheckOfHibernate(EntityManagerFactory factory) {
+		TransactionCoordinator coordinator = EntityManagerFactoryUtils.getTransactionalEntityManager(factory)
+			.unwrap(SessionImplementor.class)
+			.getTransactionCoordinator();
+		coordinator.addObserver(new TransactionObserver() {
+
+			@Override
+			public void afterBegin() {
+			}
+
+			@Override
+			public void beforeCompletion() {
+				Instance.this.afterCheck.run();
+			}
+
+			@Override
+			public void afterCompletion(boolean successful, boolean delayed) {
+				coordinator.removeObserver(this);
 			}
 
 		});
