@@ -123,7 +123,7 @@ groups:
           severity: warning
         annotations:
           summary: Job {{ $labels.name }} is overdue
-          description: No instance has started the due run. The previous run may hang, or another task may block the scheduler. See /actuator/locks?scope=jobs.
+          description: No instance has started the due run. The previous run may hang, another task may block the scheduler, or the task that calls the job may throw an exception. See /actuator/locks?scope=jobs.
 
       - alert: ScheduledJobFailed
         expr: max by (name) (distributed_lock_job_failed) > 0

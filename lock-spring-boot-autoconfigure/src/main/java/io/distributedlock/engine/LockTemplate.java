@@ -373,6 +373,18 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	}
 
 	/**
+	 * Return whether an owner belongs to this instance.
+	 * @param owner the owner ID
+	 * @return whether this instance has created it
+	 * @hidden
+	 */
+	@InternalApi
+	public boolean isOwn(String owner) {
+		LockEngine current = this.lifecycle.current();
+		return current != null && owner.startsWith(current.instance() + "#");
+	}
+
+	/**
 	 * Return whether the store would keep the lock of a lease if it were released now.
 	 * @param lease the lease
 	 * @return whether its shortest hold or the time of {@link LockLease#keepFor} still

@@ -1,28 +1,36 @@
 package io.distributedlock.job;
 
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 
+import io.distributedlock.store.JobRecordStore.Snapshot;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the calls of one {@link Firing} have done, by the key of the job. This is known
- * even if the store has lost its records, so a {@link Retry} repeats no run.
+ * What the calls of one {@link Firing} have done and seen, by the key of the job. This is
+ * known even if the store has lost its records, so a {@link Retry} repeats no run.
  */
 final class Attempts {
 
-	private static final int LIMIT = 10_000;
+	static final int LIMIT = 10_000;
 
 	private final Map<String, Attempt> byKey = new LinkedHashMap<>();
+
+	private final Map<String, Seen> seen = new LinkedHashMap<>();
 
 	private final Set<String> unconfirmed = new HashSet<>();
 
 	private @Nullable Retry retry;
 
 	private boolean repeatable = true;
+
+	private long runs;
 
 	synchronized @Nullable Attempt last(String key) {
 		return this.byKey.get(key);
@@ -42,12 +50,75 @@ final class Attempts {
 	}
 
 	synchronized void begin(String key, Attempt attempt) {
+		this.runs++;
 		this.unconfirmed.remove(attempt.owner);
 		this.byKey.put(key, attempt);
 		if (this.byKey.size() > LIMIT) {
 			this.byKey.remove(this.byKey.keySet().iterator().next());
 			this.repeatable = false;
 		}
+	}
+
+	/**
+	 * Return how many runs have begun.
+	 */
+	synchronized long runs() {
+		return this.runs;
+	}
+
+	/**
+	 * Note that the due time of a key was claimed, or that its lock was busy.
+	 */
+	synchronized void see(Seen now) {
+		String key = now.store().key();
+		if (this.seen.size() < LIMIT || this.seen.containsKey(key)) {
+			this.seen.merge(key, now, Seen::and);
+		}
+		else {
+			this.repeatable = false;
+		}
+	}
+
+	/**
+	 * Return whether a key is known to have run, here or on another instance.
+	 */
+	synchronized boolean isClaimed(String key) {
+		Seen other = this.seen.get(key);
+		return this.byKey.containsKey(key) || (other != null && other.claimed());
+	}
+
+	/**
+	 * Return whether a round must leave out a key, whatever the store says. The holder of
+	 * a busy lock may have run the job, and the store may have lost its claim since.
+	 */
+	synchronized boolean isTaken(String key, int round) {
+		Attempt own = this.byKey.get(key);
+		Seen other = this.seen.get(key);
+		return (own != null) ? own.round != round : (other != null && other.round() < round);
+	}
+
+	/**
+	 * Write the records of this firing's runs again if the store has lost them, and wait
+	 * for the replies. The latest comes first, so an instance that finds one of them in
+	 * the store can count on all later ones.
+	 * @return whether the store has them all
+	 */
+	boolean restoreOwnRecords() {
+		return latestFirst(this.byKey).stream().allMatch((attempt) -> Jobs.await(attempt.copy.restore()));
+	}
+
+	/**
+	 * Return whether the store has the records of the keys that were claimed or busy, and
+	 * wait for the replies.
+	 */
+	boolean areSeenRecordsStored() {
+		return latestFirst(this.seen).stream().allMatch((other) -> other.isIn(Jobs.await(other.store().peek())));
+	}
+
+	private synchronized <T> List<T> latestFirst(Map<String, T> entries) {
+		List<T> values = new ArrayList<>(entries.values());
+		Collections.reverse(values);
+		return values;
 	}
 
 	/**
@@ -72,6 +143,33 @@ final class Attempts {
 	}
 
 	/**
+	 * A key that was left to another run.
+	 *
+	 * @param store the store of the key
+	 * @param round the first round that has seen it
+	 * @param version the version of its record, or 0 if that is unknown
+	 * @param owner the owner ID in that record
+	 * @param claimed whether the due time was claimed; otherwise the lock was busy
+	 */
+	record Seen(JobStore store, int round, long version, String owner, boolean claimed) {
+
+		private Seen and(Seen other) {
+			Seen later = (other.version > this.version) ? other : this;
+			return new Seen(this.store, Math.min(this.round, other.round), later.version, later.owner,
+					this.claimed || other.claimed);
+		}
+
+		/**
+		 * Any version of the same run will do, as it has the claim.
+		 */
+		private boolean isIn(Snapshot snapshot) {
+			return snapshot.version() >= this.version || (snapshot.version() > 0
+					&& new JobRecord(snapshot.text()).text(JobRecord.OWNER).equals(this.owner));
+		}
+
+	}
+
+	/**
 	 * A run that has begun.
 	 */
 	static final class Attempt {
@@ -87,9 +185,12 @@ final class Attempts {
 
 		volatile @Nullable Throwable failure;
 
-		Attempt(int round, String owner) {
+		volatile RecordCopy copy;
+
+		Attempt(int round, RecordCopy copy) {
 			this.round = round;
-			this.owner = owner;
+			this.owner = copy.owner();
+			this.copy = copy;
 		}
 
 	}

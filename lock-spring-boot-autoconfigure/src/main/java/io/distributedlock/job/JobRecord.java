@@ -47,6 +47,12 @@ final class JobRecord {
 	static final String NEXT = "next";
 
 	/**
+	 * The {@linkplain TaskCode#name() name} of the task that last called a job without a
+	 * schedule of its own.
+	 */
+	static final String CALLER = "caller";
+
+	/**
 	 * Until when the lock should look busy to instances that read no record.
 	 */
 	static final String HOLD = "hold";

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 import io.distributedlock.InternalApi;
@@ -21,7 +22,9 @@ import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.LockTimer;
 import io.distributedlock.job.Attempts.Attempt;
+import io.distributedlock.job.Attempts.Seen;
 import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.store.JobRecordStore.Snapshot;
 import org.apache.commons.logging.Log;
@@ -52,7 +55,12 @@ public final class JobRun {
 
 	static final Duration SHORTEST_RECORD_TTL = Duration.ofDays(7);
 
-	private static final long INDEX_LOCK_TTL = Duration.ofSeconds(5).toMillis();
+	/**
+	 * For how long a write in the background may hold a lock.
+	 */
+	private static final long WRITE_LOCK_TTL = Duration.ofSeconds(5).toMillis();
+
+	private static final long WRITE_PAUSE = TimeUnit.MILLISECONDS.toNanos(250);
 
 	private static final CompletableFuture<Boolean> NOTHING_TO_DO = CompletableFuture.completedFuture(false);
 
@@ -72,9 +80,14 @@ public final class JobRun {
 
 	private final OnStoreFailure onStoreFailure;
 
-	private volatile @Nullable Claim claim;
+	private volatile @Nullable Begun begun;
 
 	private volatile boolean notDue;
+
+	/**
+	 * What the last reading of the store has shown, or null if there was none.
+	 */
+	private volatile @Nullable Snapshot found;
 
 	private volatile boolean keepsIdleLock;
 
@@ -111,6 +124,10 @@ public final class JobRun {
 		return this.spec.key();
 	}
 
+	boolean isKeyed() {
+		return this.known != null && this.known.index() != null;
+	}
+
 	Firing firing() {
 		return this.firing;
 	}
@@ -126,7 +143,7 @@ public final class JobRun {
 	 * is not due
 	 */
 	public CompletableFuture<?> prepare() {
-		if (hasBegunInEarlierRound()) {
+		if (this.firing.attempts().isTaken(key(), this.firing.round())) {
 			this.notDue = true;
 			return CompletableFuture.failedFuture(new LockNotAcquiredException(key(), Duration.ZERO, null));
 		}
@@ -142,7 +159,7 @@ public final class JobRun {
 		String owner = record.text(JobRecord.OWNER);
 		this.jobs.checkApplication(this.spec.key(),
 				LockTemplate.describe(Objects.requireNonNullElse(snapshot.holder(), owner), null));
-		claimOrSkip(record, snapshot.time());
+		claimOrSkip(record, snapshot);
 		// A retry must not be shut out by the minHold of its own failed attempt
 		Attempt last = earlierAttempt();
 		boolean idle = record.has(JobRecord.IDLE)
@@ -150,10 +167,12 @@ public final class JobRun {
 		return idle ? this.store.release(owner) : NOTHING_TO_DO;
 	}
 
-	private void claimOrSkip(JobRecord record, long now) {
-		if (!claims(record, now)) {
+	private void claimOrSkip(JobRecord record, Snapshot snapshot) {
+		this.found = snapshot;
+		if (!claims(record, snapshot.time())) {
 			this.notDue = true;
-			this.history.claimed(this.firing, now);
+			see(snapshot, true);
+			this.history.claimed(this.firing, snapshot.time());
 			throw new LockNotAcquiredException(this.spec.key(), Duration.ZERO,
 					LockTemplate.describe(record.text(JobRecord.OWNER), null));
 		}
@@ -173,9 +192,11 @@ public final class JobRun {
 		return (last != null && last.round == this.firing.round()) ? last : null;
 	}
 
-	private boolean hasBegunInEarlierRound() {
-		Attempt last = this.firing.attempts().last(key());
-		return last != null && last.round != this.firing.round();
+	private void see(@Nullable Snapshot snapshot, boolean claimed) {
+		Snapshot known = (snapshot != null) ? snapshot : new Snapshot(0, "", null, 0);
+		this.firing.attempts()
+			.see(new Seen(this.store, this.firing.round(), known.version(),
+					new JobRecord(known.text()).text(JobRecord.OWNER), claimed));
 	}
 
 	/**
@@ -192,17 +213,25 @@ public final class JobRun {
 	 * @return a future that never fails
 	 */
 	CompletableFuture<Chance> chance() {
-		if (this.firing.attempts().last(key()) != null) {
-			return CompletableFuture.completedFuture(Chance.CLAIMED);
-		}
 		return this.store.peek().thenApply((snapshot) -> {
-			JobRecord record = new JobRecord(snapshot.text());
-			if (!claims(record, snapshot.time())) {
-				return Chance.CLAIMED;
+			Chance chance = claims(new JobRecord(snapshot.text()), snapshot.time()) ? chanceOfLock(snapshot)
+					: Chance.CLAIMED;
+			if (chance == Chance.CLAIMED || chance == Chance.BUSY) {
+				see(snapshot, chance == Chance.CLAIMED);
 			}
-			boolean idle = record.has(JobRecord.IDLE) && record.text(JobRecord.OWNER).equals(snapshot.holder());
-			return (snapshot.holder() == null || idle) ? Chance.OPEN : Chance.BUSY;
+			return chance;
 		}).exceptionally((unavailable) -> Chance.STORE_FAILS);
+	}
+
+	private Chance chanceOfLock(Snapshot snapshot) {
+		JobRecord record = new JobRecord(snapshot.text());
+		String holder = snapshot.holder();
+		boolean ofLastRun = record.text(JobRecord.OWNER).equals(holder);
+		if (holder == null || (ofLastRun && record.has(JobRecord.IDLE))) {
+			return Chance.OPEN;
+		}
+		return (hasUnusedClaim(record) || (!ofLastRun && this.jobs.template().isOwn(holder))) ? Chance.LEFT_OVER
+				: Chance.BUSY;
 	}
 
 	/**
@@ -226,7 +255,7 @@ public final class JobRun {
 		}
 		return this.store.read().thenCompose((snapshot) -> {
 			JobRecord record = new JobRecord(snapshot.text());
-			claimOrSkip(record, snapshot.time());
+			claimOrSkip(record, snapshot);
 			if (record.isFailing(null) && !hasUnusedClaim(record)) {
 				record.set(JobRecord.FAILURE,
 						record.number(JobRecord.END).orElse(record.number(JobRecord.START).orElse(0)));
@@ -237,16 +266,22 @@ public final class JobRun {
 			if (this.firing.kind() != Kind.BY_HAND) {
 				record.set(JobRecord.HOLD, snapshot.time() + this.job.hold(this.firing));
 			}
+			PlannedTask task = this.firing.source();
+			if (task != null && !this.job.hasSchedule()) {
+				record.set(JobRecord.CALLER, task.code().name());
+			}
 			// The fencing token outranks a write that reached only a minority of nodes
-			Claim claimed = new Claim(lease, record, new AtomicLong(Math.max(snapshot.version(), lease.fencingToken())),
-					snapshot.time(), this.jobs.nanoTime(), new Attempt(this.firing.round(), owner));
+			Claim claimed = new Claim(lease, record, Math.max(snapshot.version(), lease.fencingToken()) + 1,
+					new AtomicLong(), snapshot.time(), this.jobs.nanoTime());
+			RecordCopy copy = nextVersion(claimed);
 			this.firing.attempts().sending(owner);
-			return write(claimed).thenAccept((held) -> {
+			return copy.write().thenAccept((held) -> {
 				if (!held) {
 					throw lost();
 				}
-				this.claim = claimed;
-				this.firing.attempts().begin(key(), claimed.attempt());
+				Attempt attempt = new Attempt(this.firing.round(), copy);
+				this.begun = new Begun(claimed, attempt);
+				this.firing.attempts().begin(key(), attempt);
 				this.history.claimed(this.firing, snapshot.time());
 				listKey(claimed);
 			});
@@ -256,7 +291,7 @@ public final class JobRun {
 	private void listKey(Claim claimed) {
 		KeyIndex index = (this.known != null) ? this.known.index() : null;
 		if (this.known != null && index != null) {
-			index.update(this.known, this.job.limit(INDEX_LOCK_TTL, this.spec), recordTtl(claimed));
+			index.update(this.known, this.job.limit(WRITE_LOCK_TTL, this.spec), recordTtl(claimed));
 		}
 	}
 
@@ -294,12 +329,28 @@ public final class JobRun {
 		if (storeFailed && this.onStoreFailure == OnStoreFailure.PROCEED_UNLOCKED) {
 			this.firing.attempts().markIncomplete();
 		}
-		// After a failure, the lock may be left over from a request that timed out
-		if (this.onStoreFailure == OnStoreFailure.THROW
-				&& (storeFailed || reason instanceof LockLostException || (busy && this.firing.round() > 0))) {
+		boolean leftToOthers = !this.notDue && isLeftToOthers(reason);
+		if (leftToOthers) {
+			see(this.found, false);
+		}
+		if (this.onStoreFailure == OnStoreFailure.THROW && (storeFailed || reason instanceof LockLostException
+				|| (busy && !leftToOthers && this.firing.round() > 0))) {
 			this.jobs.retry(this, this.job);
 		}
 		return stopping ? new LockNotAcquiredException(this.spec.key(), Duration.ZERO, null) : reason;
+	}
+
+	/**
+	 * Return whether the lock of the job was seen with a holder that may have run it.
+	 */
+	private boolean isLeftToOthers(LockException reason) {
+		Snapshot snapshot = this.found;
+		if (snapshot != null && hasUnusedClaim(new JobRecord(snapshot.text()))) {
+			return false;
+		}
+		Chance lock = (snapshot != null) ? chanceOfLock(snapshot) : Chance.OPEN;
+		return lock == Chance.BUSY || (lock == Chance.OPEN && reason instanceof LockNotAcquiredException busy
+				&& busy.getKey().equals(key()));
 	}
 
 	/**
@@ -308,15 +359,16 @@ public final class JobRun {
 	 * @return a future that never fails
 	 */
 	public CompletableFuture<?> finish(@Nullable Throwable thrown) {
-		Claim claimed = this.claim;
-		if (claimed == null) {
+		Begun run = this.begun;
+		if (run == null) {
 			return NOTHING_TO_DO;
 		}
+		Claim claimed = run.claim();
 		JobRecord record = claimed.record();
 		long now = now(claimed);
 		record.set(JobRecord.END, now);
 		if (thrown != null) {
-			claimed.attempt().failure = thrown;
+			run.attempt().failure = thrown;
 			record.set(JobRecord.FAILURE, now);
 			record.set(JobRecord.ERROR, thrown.getClass().getName());
 			this.jobs.failed(claimed.lease(), thrown);
@@ -335,14 +387,39 @@ public final class JobRun {
 			// No longer than the lease, until the record says that the lock is idle
 			claimed.lease().keepFor(Collections.min(List.of(hold, claimed.lease().remainingValidity())));
 		}
-		return write(claimed).handle((held, unavailable) -> {
+		RecordCopy copy = nextVersion(claimed);
+		long validity = claimed.lease().remainingValidity().toNanos();
+		long leaseEnd = this.jobs.nanoTime() + validity;
+		return copy.write().handle((held, unavailable) -> {
+			if ((unavailable != null) ? validity > 0 : held) {
+				run.attempt().copy = copy;
+			}
 			if (unavailable != null || !held) {
-				logger.warn("The end of job '%s' was not recorded, so the run may show as died: %s".formatted(
-						LockException.printable(this.spec.key()),
-						(unavailable != null) ? Futures.unwrap(unavailable).getMessage() : "it has lost its lock"));
+				writeLater(copy, (unavailable != null) ? leaseEnd : this.jobs.nanoTime(), unavailable);
 			}
 			return true;
 		});
+	}
+
+	/**
+	 * Write the end of a run when the store answers again. The caller does not wait for
+	 * that, as it may be the only thread of the scheduler.
+	 * @param deadline when to give up, by the monotonic clock
+	 * @param failure why the last write has failed, or null if the lock was not held
+	 */
+	@SuppressWarnings("FutureReturnValueIgnored")
+	private void writeLater(RecordCopy copy, long deadline, @Nullable Throwable failure) {
+		if (this.jobs.nanoTime() - deadline >= 0 || !this.jobs.template().isRunning()) {
+			logger.warn("The end of job '%s' was not recorded, so the run may show as died: %s".formatted(
+					LockException.printable(key()),
+					(failure != null) ? Futures.unwrap(failure).getMessage() : "it has lost its lock"));
+			return;
+		}
+		LockTimer.SHARED.schedule(() -> copy.restore().whenComplete((written, unavailable) -> {
+			if (unavailable != null || !written) {
+				writeLater(copy, deadline, unavailable);
+			}
+		}), WRITE_PAUSE);
 	}
 
 	/**
@@ -351,30 +428,32 @@ public final class JobRun {
 	 * @return a future that never fails
 	 */
 	public CompletableFuture<?> released() {
-		Claim claimed = this.claim;
-		if (claimed == null) {
+		Begun run = this.begun;
+		if (run == null) {
 			return NOTHING_TO_DO;
 		}
 		// A second release only tells the outcome of the first
-		return claimed.lease()
+		return run.claim()
+			.lease()
 			.releaseAsync()
 			.toCompletableFuture()
-			.thenCompose((outcome) -> (outcome == ReleaseOutcome.KEPT) ? markIdle(claimed) : NOTHING_TO_DO)
+			.thenCompose((outcome) -> (outcome == ReleaseOutcome.KEPT) ? markIdle(run.claim(), run.attempt())
+					: NOTHING_TO_DO)
 			.exceptionally((unavailable) -> {
 				logger.debug("The lock of a job stays busy for the rest of its lease", unavailable);
 				return false;
 			});
 	}
 
-	private CompletableFuture<Boolean> markIdle(Claim claimed) {
-		String owner = claimed.record().text(JobRecord.OWNER);
-		claimed.attempt().kept = true;
+	private CompletableFuture<Boolean> markIdle(Claim claimed, Attempt attempt) {
+		attempt.kept = true;
 		Duration hold = restOfHold(claimed);
 		if (hold.isZero()) {
 			return NOTHING_TO_DO;
 		}
 		claimed.record().set(JobRecord.IDLE, 1);
-		return write(claimed).thenCompose((held) -> held ? this.store.keep(owner, hold) : NOTHING_TO_DO);
+		return nextVersion(claimed).write()
+			.thenCompose((held) -> held ? this.store.keep(attempt.owner, hold) : NOTHING_TO_DO);
 	}
 
 	private Duration restOfHold(Claim claimed) {
@@ -383,11 +462,12 @@ public final class JobRun {
 				: Duration.ZERO;
 	}
 
-	private CompletableFuture<Boolean> write(Claim claimed) {
+	private RecordCopy nextVersion(Claim claimed) {
 		JobRecord record = claimed.record();
 		new DueTimes(this.job, record, now(claimed)).nextCron().ifPresent((next) -> record.set(JobRecord.NEXT, next));
-		return this.store.write(record.text(JobRecord.OWNER), claimed.version().incrementAndGet(), record.toString(),
-				recordTtl(claimed));
+		return new RecordCopy(this.store, record.text(JobRecord.OWNER), claimed.version(),
+				claimed.version() + claimed.writes().getAndIncrement(), record.toString(), recordTtl(claimed),
+				this.job.limit(WRITE_LOCK_TTL, this.spec));
 	}
 
 	private Duration recordTtl(Claim claimed) {
@@ -405,8 +485,12 @@ public final class JobRun {
 		return claimed.start() + (this.jobs.nanoTime() - claimed.startNanos()) / 1_000_000;
 	}
 
-	private record Claim(LockLease lease, JobRecord record, AtomicLong version, long start, long startNanos,
-			Attempt attempt) {
+	private record Claim(LockLease lease, JobRecord record, long version, AtomicLong writes, long start,
+			long startNanos) {
+
+	}
+
+	private record Begun(Claim claim, Attempt attempt) {
 
 	}
 
@@ -415,7 +499,14 @@ public final class JobRun {
 	 */
 	enum Chance {
 
-		OPEN, CLAIMED, BUSY, STORE_FAILS
+		OPEN, CLAIMED, BUSY,
+
+		/**
+		 * The lock is busy only because a request of this instance has timed out.
+		 */
+		LEFT_OVER,
+
+		STORE_FAILS
 
 	}
 

@@ -223,9 +223,10 @@ public final class Jobs implements AopInfrastructureBean {
 		}
 		this.warnings.warn(logger,
 				("Job '%s' is not tried again for its due time %s, because that would repeat the other code of the "
-						+ "task that calls it. Check at the endpoint 'locks' whether another instance has run it. "
+						+ "task that calls it.%s Check at the endpoint 'locks' whether another instance has run it. "
 						+ "If that task may be repeated, set retryCallingTask on the job's @ScheduledLock.")
-					.formatted(LockException.printable(run.key()), firing.dueTime()),
+					.formatted(LockException.printable(run.key()), firing.dueTime(),
+							run.isKeyed() ? " That applies to all keys that the task has not run." : ""),
 				"retry " + job.method());
 	}
 
@@ -251,7 +252,7 @@ public final class Jobs implements AopInfrastructureBean {
 		List<Supplier<T>> replies = new ArrayList<>();
 		this.byName.forEach((name, job) -> {
 			if (store(name) != null) {
-				Supplier<List<Report>> reports = job.read((key) -> Objects.requireNonNull(store(key)));
+				Supplier<List<Report>> reports = job.read((key) -> Objects.requireNonNull(store(key)), this.tasks);
 				replies.add(() -> view.apply(job, reports.get()));
 			}
 		});

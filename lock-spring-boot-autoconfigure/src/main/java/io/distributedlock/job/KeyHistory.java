@@ -124,7 +124,7 @@ final class KeyHistory {
 	/**
 	 * Describe the key, and remember what its record says.
 	 */
-	Report report(Snapshot snapshot) {
+	Report report(Snapshot snapshot, PlannedTasks all) {
 		JobRecord record = new JobRecord(snapshot.text());
 		DueTimes dueTimes = new DueTimes(this.job, record, snapshot.time());
 		String outcome = JobStatus.outcome(record, snapshot.holder());
@@ -144,7 +144,9 @@ final class KeyHistory {
 			failed = this.failing;
 			lastSuccess = this.success;
 		}
-		List<PlannedTask> live = this.tasks.keySet().stream().filter((task) -> !task.isRetired()).toList();
+		// After a restart, the task may fail before its first call
+		List<PlannedTask> live = this.tasks.isEmpty() ? all.named(record.text(JobRecord.CALLER))
+				: this.tasks.keySet().stream().filter((task) -> !task.isRetired()).toList();
 		LongStream next = live.isEmpty() ? dueTimes.next(snapshot.time())
 				: live.stream().flatMapToLong((task) -> task.nextDue(progress).stream());
 		long missing = live.stream()
@@ -156,14 +158,14 @@ final class KeyHistory {
 	/**
 	 * A task in code need not call the job at each execution, and a loop may not have
 	 * reached this key yet. So unless a call has failed to run or a run is too long, such
-	 * a task owes only the executions that have not begun.
+	 * a task owes only the executions that have not begun or have thrown an exception.
 	 */
 	private OptionalLong firstMissing(PlannedTask task, Progress progress, boolean excused) {
 		OptionalLong missing = task.firstMissing(progress);
 		if (!excused || missing.isEmpty() || Stream.ofNullable(this.tasks.get(task)).anyMatch(Caller::own)) {
 			return missing;
 		}
-		return task.firstPending(progress.now()).stream().map((due) -> Math.max(due, missing.getAsLong())).findAny();
+		return task.firstOwed(progress.now()).stream().map((due) -> Math.max(due, missing.getAsLong())).findAny();
 	}
 
 	/**

@@ -85,10 +85,11 @@ final class KnownJob {
 	/**
 	 * Begin to read the state of the keys that this or another instance has run.
 	 * @param stores gives the store for a key
+	 * @param tasks the tasks of this instance
 	 * @return waits for the replies, and gives the reports ordered by key. The threads of
 	 * the store must not make them, because that asks the scheduler
 	 */
-	Supplier<List<Report>> read(Function<String, JobStore> stores) {
+	Supplier<List<Report>> read(Function<String, JobStore> stores, PlannedTasks tasks) {
 		Map<String, KeyHistory> own = histories().stream()
 			.collect(Collectors.toMap(KeyHistory::key, Function.identity()));
 		CompletableFuture<Set<String>> listed = (this.index != null) ? this.index.read()
@@ -111,7 +112,7 @@ final class KnownJob {
 					forget(key);
 				}
 				else if (history != null || !snapshot.text().isEmpty()) {
-					reports.add(((history != null) ? history : new KeyHistory(key, this.job)).report(snapshot));
+					reports.add(((history != null) ? history : new KeyHistory(key, this.job)).report(snapshot, tasks));
 				}
 			});
 			return reports;

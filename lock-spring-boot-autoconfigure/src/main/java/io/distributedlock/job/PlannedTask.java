@@ -8,6 +8,7 @@ import io.distributedlock.job.Firing.Kind;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.config.TaskExecutionOutcome.Status;
 
 /**
  * A task of the registrar, with the executions that its scheduler has planned. This class
@@ -25,6 +26,16 @@ class PlannedTask {
 	private volatile @Nullable Execution latest;
 
 	private volatile boolean serial;
+
+	/**
+	 * Whether the last execution that was seen to end has thrown an exception.
+	 */
+	private volatile boolean throwing;
+
+	/**
+	 * The first due time after the last execution that was seen to end normally.
+	 */
+	private volatile long afterSuccess;
 
 	PlannedTask(TaskCode code, TaskScheduler scheduler) {
 		this.code = code;
@@ -176,6 +187,24 @@ class PlannedTask {
 	 */
 	OptionalLong firstMissing(Progress progress) {
 		return OptionalLong.empty();
+	}
+
+	/**
+	 * Return the due time of the first execution that has not had the chance to call its
+	 * jobs. Either it has not begun, or an exception has ended it and all later ones.
+	 * @param now the time by the clock of the store
+	 */
+	final OptionalLong firstOwed(long now) {
+		OptionalLong pending = firstPending(now);
+		Status status = this.code.status();
+		// A slow failure must not end the alert for as long as each execution lasts
+		if (status != Status.STARTED) {
+			this.throwing = status == Status.ERROR;
+			if (!this.throwing) {
+				this.afterSuccess = pending.orElse(now);
+			}
+		}
+		return this.throwing ? OptionalLong.of(this.afterSuccess) : pending;
 	}
 
 	/**

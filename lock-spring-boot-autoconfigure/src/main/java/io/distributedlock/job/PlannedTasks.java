@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 import io.distributedlock.job.Firing.Kind;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +38,11 @@ final class PlannedTasks {
 	 * The tasks that are not wrapped, by the method in which they begin.
 	 */
 	private final Map<Method, Set<PlannedTask>> untouched = new ConcurrentHashMap<>();
+
+	/**
+	 * The tasks that repeat, by the name of their code.
+	 */
+	private final Map<String, Set<PlannedTask>> byName = new ConcurrentHashMap<>();
 
 	private volatile boolean hasJobs;
 
@@ -77,6 +83,11 @@ final class PlannedTasks {
 			job.accept(task);
 			return task.wrapped();
 		}
+		if (task.repeats()) {
+			Set<PlannedTask> named = this.byName.computeIfAbsent(code.name(), (name) -> ConcurrentHashMap.newKeySet());
+			named.removeIf(PlannedTask::isRetired);
+			named.add(task);
+		}
 		// The name of a reactive task has the class of the proxy, which may be any class
 		if (method != null && code.isReactive() && method.contains("$Proxy")
 				&& this.jobMethods.keySet().stream().anyMatch((name) -> name.endsWith(simpleName(method)))) {
@@ -100,10 +111,21 @@ final class PlannedTasks {
 	 * Forget a task that the scheduler has refused.
 	 */
 	void remove(PlannedTask task) {
-		Set<PlannedTask> alike = this.untouched.get(task.code().entry());
-		if (alike != null) {
-			alike.remove(task);
-		}
+		Stream.of(this.untouched.get(task.code().entry()), this.byName.get(task.code().name()))
+			.filter(Objects::nonNull)
+			.forEach((tasks) -> tasks.remove(task));
+	}
+
+	/**
+	 * Return the schedules of the task with a name, or none if several tasks have it.
+	 */
+	List<PlannedTask> named(String name) {
+		List<PlannedTask> live = this.byName.getOrDefault(name, Set.of())
+			.stream()
+			.filter((task) -> !task.isRetired())
+			.toList();
+		return live.stream().skip(1).allMatch((task) -> task.code().isSameMethodAs(live.get(0).code())) ? live
+				: List.of();
 	}
 
 	private static String simpleName(String method) {

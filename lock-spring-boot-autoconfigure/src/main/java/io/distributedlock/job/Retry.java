@@ -1,7 +1,12 @@
 package io.distributedlock.job;
 
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
@@ -16,10 +21,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tries a due time again that a firing could not claim because the store failed.
  * <p>
- * The record is read in the background until the store answers, so no thread of the
+ * The records are read in the background until the store answers, so no thread of the
  * scheduler waits. If the due time is still unclaimed, the scheduler executes the whole
  * task again. Calling only the job's method would lose what the task sets up for it, such
  * as the current tenant, and would leave out the rest of a loop.
+ * <p>
+ * The store may come back without its records, and no instance knows all keys that the
+ * others have run. So each instance first writes its own records again, and repeats the
+ * task only when the records that it has seen from others are back, too.
  */
 final class Retry {
 
@@ -39,119 +48,215 @@ final class Retry {
 
 	private final PlannedTask task;
 
-	private final long failedAt;
+	private final Attempts attempts;
 
 	private final long gracePeriod;
 
-	private Firing firing;
+	/**
+	 * The refused runs whose due time is not known to be claimed, by their keys.
+	 */
+	private final Map<String, JobRun> open = new LinkedHashMap<>();
 
 	/**
-	 * The first run that was refused since the last execution began, or null if no check
-	 * is planned.
+	 * The keys that were refused since the last execution began. Only they are a reason
+	 * for another one. The other open keys are watched for the sake of the warning.
 	 */
-	private @Nullable JobRun refused;
+	private final Set<String> fresh = new HashSet<>();
 
-	private boolean severalKeys;
+	private Firing firing;
+
+	private boolean checkPlanned;
 
 	private long pause = FIRST_PAUSE;
 
-	private volatile boolean executing;
+	private long graceStart;
+
+	/**
+	 * How many runs had begun when the grace period began, or -1 while it waits for the
+	 * end of the scheduler's own execution.
+	 */
+	private long runsAtGraceStart;
+
+	private volatile boolean repeating;
+
+	private volatile boolean recordsLost;
 
 	Retry(Jobs jobs, PlannedTask task, Firing firing, Duration gracePeriod) {
 		this.jobs = jobs;
 		this.task = task;
 		this.firing = firing;
-		this.failedAt = jobs.nanoTime();
+		this.attempts = firing.attempts();
 		this.gracePeriod = TimeUnit.NANOSECONDS.convert(gracePeriod);
+		this.graceStart = jobs.nanoTime();
+		this.runsAtGraceStart = this.attempts.runs();
 	}
 
 	synchronized void add(JobRun run) {
-		if (this.refused == null) {
-			this.refused = run;
-			checkLater(run);
+		if (this.open.size() < Attempts.LIMIT || this.open.containsKey(run.key())) {
+			this.open.put(run.key(), run);
+			this.fresh.add(run.key());
 		}
-		else if (!this.refused.key().equals(run.key())) {
-			this.severalKeys = true;
+		if (!this.checkPlanned) {
+			checkLater();
 		}
 	}
 
-	private synchronized void checkLater(JobRun run) {
-		LockTimer.SHARED.schedule(() -> CHECKS.execute(() -> check(run)), this.pause);
-		this.pause = Math.min(2 * this.pause, LONGEST_PAUSE);
-	}
-
-	@SuppressWarnings("FutureReturnValueIgnored")
-	private void check(JobRun run) {
-		if (givesUp(run)) {
-			return;
+	private synchronized void checkLater() {
+		this.checkPlanned = !this.open.isEmpty();
+		if (this.checkPlanned) {
+			LockTimer.SHARED.schedule(() -> CHECKS.execute(this::check), this.pause);
+			this.pause = Math.min(2 * this.pause, LONGEST_PAUSE);
 		}
-		if (this.executing || this.task.isExecuting()) {
-			checkLater(run);
-			return;
-		}
-		run.chance().thenAcceptAsync((chance) -> decide(run, chance), CHECKS);
 	}
 
 	@SuppressWarnings("FutureReturnValueIgnored")
-	private void decide(JobRun run, Chance chance) {
+	private void check() {
+		boolean executing = this.repeating || this.task.isExecuting() || this.task.code().isStarted();
+		if (!this.repeating) {
+			updateGracePeriod(executing);
+		}
+		List<JobRun> runs = givesUp(executing) ? List.of() : openRuns();
+		if (executing || runs.isEmpty()) {
+			checkLater();
+			return;
+		}
+		// No thread waits for the store until it has answered once
+		runs.get(0).chance().thenAcceptAsync((chance) -> {
+			if (chance != Chance.STORE_FAILS && needsRepetition(runs)) {
+				repeat();
+			}
+		}, CHECKS).whenComplete((done, failure) -> {
+			if (failure != null) {
+				logger.debug("A job cannot be tried again now: the store fails, or the scheduler stops", failure);
+			}
+			checkLater();
+		});
+	}
+
+	/**
+	 * The grace period begins when the task has ended. It begins anew after a repetition
+	 * in which a job has run, as a failure after that is a new one.
+	 */
+	private synchronized void updateGracePeriod(boolean executing) {
+		long runs = executing ? -1 : this.attempts.runs();
+		if (runs != this.runsAtGraceStart) {
+			this.runsAtGraceStart = runs;
+			this.graceStart = this.jobs.nanoTime();
+		}
+	}
+
+	private synchronized List<JobRun> openRuns() {
+		this.open.keySet().removeIf(this.attempts::isClaimed);
+		this.fresh.retainAll(this.open.keySet());
+		return List.copyOf(this.open.values());
+	}
+
+	private synchronized Set<String> freshKeys() {
+		return Set.copyOf(this.fresh);
+	}
+
+	private boolean needsRepetition(List<JobRun> runs) {
+		Set<String> refused = freshKeys();
+		if (!refused.isEmpty()) {
+			if (!this.attempts.restoreOwnRecords()) {
+				return false;
+			}
+			this.recordsLost = !this.attempts.areSeenRecordsStored();
+		}
+		boolean needed = false;
+		for (JobRun run : runs) {
+			Chance chance = Jobs.await(run.chance());
+			if (chance == Chance.STORE_FAILS) {
+				return false;
+			}
+			// A busy key is not run, but its failure may have ended a loop early
+			needed |= (chance == Chance.OPEN || chance == Chance.BUSY) && refused.contains(run.key());
+		}
+		return needed && !this.recordsLost;
+	}
+
+	@SuppressWarnings("FutureReturnValueIgnored")
+	private void repeat() {
 		Firing next;
 		synchronized (this) {
-			if (chance == Chance.STORE_FAILS || (chance == Chance.BUSY && !this.severalKeys)) {
-				checkLater(run);
-				return;
-			}
-			this.refused = null;
-			if (chance == Chance.CLAIMED && !this.severalKeys) {
-				return;
-			}
-			this.severalKeys = false;
-			this.executing = true;
+			this.fresh.clear();
 			this.firing = this.firing.nextRound();
 			next = this.firing;
 		}
+		this.repeating = true;
 		try {
 			this.task.scheduler()
-				.schedule(this.task.code().replacedBy(() -> execute(run, next)),
-						Objects.requireNonNull(next.dueTime()));
+				.schedule(this.task.code().replacedBy(() -> execute(next)), Objects.requireNonNull(next.dueTime()));
 		}
 		catch (RuntimeException ex) {
-			logger.debug("The scheduler has refused another attempt of a job, as it does when it stops", ex);
+			this.repeating = false;
+			throw ex;
 		}
 	}
 
-	private void execute(JobRun run, Firing next) {
+	private void execute(Firing next) {
 		try {
 			// The scheduler may have been busy meanwhile
-			if (!givesUp(run)) {
+			if (!givesUp(false)) {
 				this.task.execute(next);
 			}
 		}
 		finally {
-			this.executing = false;
+			this.repeating = false;
 		}
 	}
 
-	private boolean givesUp(JobRun run) {
-		if (this.task.isCancelled() || !this.jobs.template().isRunning()) {
+	/**
+	 * Forget the open keys if they cannot be tried again, and return true if none is
+	 * left.
+	 * @param executing whether the task may still add keys, which the warning should
+	 * count
+	 */
+	private boolean givesUp(boolean executing) {
+		List<JobRun> runs = openRuns();
+		if (runs.isEmpty()) {
 			return true;
 		}
-		String reason = reasonToGiveUp(run);
-		if (reason != null) {
-			logger.warn(("Job '%s' is not tried again for its due time %s, because %s. Check at the endpoint 'locks' "
-					+ "whether another instance has run it.")
-				.formatted(LockException.printable(run.key()), run.firing().dueTime(), reason));
+		JobRun first = runs.get(0);
+		if (!this.task.isCancelled() && this.jobs.template().isRunning()) {
+			String reason = reasonToGiveUp(first, executing);
+			if (reason == null) {
+				return false;
+			}
+			logger.warn(("Job '%s' is not tried again for its due time %s, because %s.%s Check at the endpoint "
+					+ "'locks' whether another instance has run it.")
+				.formatted(LockException.printable(first.key()), first.firing().dueTime(), reason, otherKeys(runs)));
 		}
-		return reason != null;
+		synchronized (this) {
+			runs.forEach((run) -> this.open.remove(run.key()));
+		}
+		return true;
 	}
 
-	private @Nullable String reasonToGiveUp(JobRun run) {
-		if (this.jobs.nanoTime() - this.failedAt >= this.gracePeriod) {
-			return "'distributed-lock.job-grace-period' is over";
+	private static String otherKeys(List<JobRun> runs) {
+		if (runs.size() > 1) {
+			return " That applies to %s%d keys in all, and to any that the task has not reached."
+				.formatted((runs.size() < Attempts.LIMIT) ? "" : "at least ", runs.size());
 		}
+		return runs.get(0).isKeyed() ? " That also applies to any key that the task has not reached." : "";
+	}
+
+	private @Nullable String reasonToGiveUp(JobRun run, boolean executing) {
 		if (this.task.untilNext(run.firing()).orElse(1) <= 0 || run.isNextCronDue()) {
 			return "its next due time has come";
 		}
-		return run.firing().attempts().isRepeatable() ? null : "its task might repeat another run";
+		if (executing) {
+			return null;
+		}
+		if (isGracePeriodOver()) {
+			return this.recordsLost ? "the store has lost the records of another instance, so a run might be repeated"
+					: "'distributed-lock.job-grace-period' is over";
+		}
+		return this.attempts.isRepeatable() ? null : "its task might repeat another run";
+	}
+
+	private synchronized boolean isGracePeriodOver() {
+		return this.jobs.nanoTime() - this.graceStart >= this.gracePeriod;
 	}
 
 }

@@ -64,7 +64,23 @@ record TaskCode(Runnable task, Runnable content, @Nullable Task tracker) {
 	 * Return whether Spring has noted the beginning of an execution, and not yet its end.
 	 */
 	boolean isStarted() {
-		return this.tracker != null && this.tracker.getLastExecutionOutcome().status() == Status.STARTED;
+		return status() == Status.STARTED;
+	}
+
+	/**
+	 * Return what Spring has noted of the last execution.
+	 */
+	Status status() {
+		return (this.tracker != null) ? this.tracker.getLastExecutionOutcome().status() : Status.NONE;
+	}
+
+	/**
+	 * Return a name that is the same on all instances. The lambdas of a class share one.
+	 */
+	String name() {
+		String method = methodName();
+		return ((method != null) ? method : this.content.getClass().getName().replaceFirst("\\$\\$.*", "")).replace(' ',
+				'_');
 	}
 
 	/**

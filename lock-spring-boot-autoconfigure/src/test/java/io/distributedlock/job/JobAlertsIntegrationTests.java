@@ -94,6 +94,17 @@ class JobAlertsIntegrationTests {
 		assertAlerts((minute) -> false, (minute) -> minute >= 120 + 7);
 	}
 
+	@Test
+	void taskThatThrowsBeforeItsCallAlertsUntilTheJobRuns() throws Exception {
+		this.instances = List.of(this.job.startInCode(JobGaugesTests.schedule("cron")));
+		scrapeUntil(70);
+		this.job.taskThrows = true;
+		scrapeUntil(200);
+		this.job.taskThrows = false;
+		scrapeUntil(250);
+		assertAlerts((minute) -> false, (minute) -> minute >= 120 + 7 && minute < 240);
+	}
+
 	private void startTwo(String kind) {
 		this.instances = List.of(this.job.start(JobGaugesTests.schedule(kind)),
 				this.job.start(JobGaugesTests.schedule(kind)));

@@ -97,6 +97,20 @@ class JobFaultsIntegrationTests {
 	}
 
 	@Test
+	void runThatEndsWhileRedisIsSilentShowsItsOutcomeAfterwards() {
+		try (RedisServerProcess redis = RedisServerProcess.start();
+				GenericApplicationContext context = start(() -> redis.cli("CLIENT", "PAUSE", "180000", "WRITE"),
+						"spring.data.redis.url=" + redis.uri(), "distributed-lock.response-timeout=1s",
+						"distributed-lock.release-timeout=1s", "distributed-lock.locks.job.ttl=3m")) {
+			context.getBean(ManualScheduler.class).fire("job");
+			redis.cli("CLIENT", "UNPAUSE");
+			await().atMost(Duration.ofMinutes(2))
+				.ignoreExceptions()
+				.until(() -> JobApplication.status(context, "job").outcome(), "succeeded"::equals);
+		}
+	}
+
+	@Test
 	void recordWaitsForRequiredReplicas() {
 		try (ReplicatedRedis redis = ReplicatedRedis.start();
 				GenericApplicationContext context = start(LockLease::ensureCurrent,

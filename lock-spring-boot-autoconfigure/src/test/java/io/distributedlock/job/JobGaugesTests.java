@@ -171,6 +171,44 @@ class JobGaugesTests {
 		assertThat(a.overdueMinutes()).isEqualTo(10);
 	}
 
+	@ParameterizedTest
+	@ValueSource(strings = { "cron", "trigger", "rate", "delay" })
+	void taskThatThrowsBeforeItsCallIsOverdueUntilTheJobRuns(String kind) {
+		Instance a = this.job.startInCode(schedule(kind));
+		this.job.until(200);
+		this.job.taskThrows = true;
+		this.job.until(370);
+		assertThat(a.overdueMinutes()).isBetween(70.0, 130.0);
+		Instance restarted = this.job.startInCode(schedule(kind));
+		a.kill();
+		this.job.until(620);
+		assertThat(restarted.overdueMinutes()).as("on an instance that has never called the job").isGreaterThan(5);
+		this.job.taskThrows = false;
+		this.job.until(680);
+		assertThat(restarted.overdueMinutes()).isZero();
+	}
+
+	@Test
+	void taskThatThrowsOwesNoEarlierExecutionAndNoRunOfAnotherInstance() {
+		AtomicBoolean calls = new AtomicBoolean(true);
+		Instance a = this.job.startInCode((registrar, call) -> schedule("cron").accept(registrar, () -> {
+			if (calls.get()) {
+				call.run();
+			}
+		}));
+		this.job.until(70);
+		calls.set(false);
+		this.job.until(290);
+		assertThat(a.overdueMinutes()).isZero();
+		calls.set(true);
+		this.job.taskThrows = true;
+		this.job.until(310);
+		assertThat(a.overdueMinutes()).isEqualTo(10);
+		this.job.start(schedule("cron"));
+		this.job.until(370);
+		assertThat(a.overdueMinutes()).as("when another instance has run the job").isZero();
+	}
+
 	@Test
 	void jobWithoutAPlannedFiringIsNotOverdue() {
 		Instance cancelled = this.job.start(schedule("cron"));

@@ -8,17 +8,24 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 import io.distributedlock.LockFailureListener;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ScheduledLock;
+import io.distributedlock.autoconfigure.DistributedLockProperties;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LeaseRequest;
@@ -29,6 +36,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
 import org.springframework.boot.test.system.CapturedOutput;
@@ -70,13 +79,34 @@ class RetryTests {
 
 	private final AtomicInteger failures = new AtomicInteger();
 
+	/**
+	 * The keys whose records the store has lost.
+	 */
+	private final Set<String> lost = ConcurrentHashMap.newKeySet();
+
+	/**
+	 * What was written to those records since.
+	 */
+	private final Map<Object, JobRecordStore.Snapshot> rewritten = new ConcurrentHashMap<>();
+
+	/**
+	 * By how many nanoseconds the monotonic clock of the jobs is set forward.
+	 */
+	private final AtomicLong ahead = new AtomicLong();
+
 	private volatile Instant now = SIX.minusSeconds(60);
+
+	private final List<String> reads = new CopyOnWriteArrayList<>();
+
+	private final AtomicInteger refusals = new AtomicInteger();
 
 	private volatile boolean down;
 
 	private volatile boolean losesReplyToWrite;
 
 	private volatile boolean forgetful;
+
+	private volatile boolean shared;
 
 	private volatile Consumer<String> body = (name) -> {
 	};
@@ -185,14 +215,16 @@ class RetryTests {
 	}
 
 	@Test
-	void retryThatFindsTheLockBusyIsTriedAgain() {
+	void retryThatFindsALockLeftByItsOwnInstanceIsTriedAgain() {
 		ManualScheduler scheduler = failAtSix("daily");
 		ManualScheduler.Entry retry = awaitRetry(scheduler, "daily");
-		LeaseRequest leftOver = new LeaseRequest("daily", "timed-out", Duration.ofMinutes(1));
-		this.memory.acquire(leftOver, false);
+		LockLease leftOver = this.instances.get(0)
+			.getBean(LockOperations.class)
+			.acquireAsync(LockSpec.of("daily"))
+			.join();
 		retry.fire();
 		assertThat(this.runs).isEmpty();
-		this.memory.release(leftOver);
+		leftOver.release();
 		awaitRetry(scheduler, "daily").fire();
 		assertThat(this.runs).containsExactly("daily");
 	}
@@ -242,6 +274,209 @@ class RetryTests {
 		assertThat(scheduler.entries).hasSize(turnedOff.entries.size() + 1).hasSize(ANNOTATED + 1);
 	}
 
+	@Tag("full")
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void twoInstancesRunEachTenantOnceThoughTheStoreComesBackEmpty(boolean reactive) {
+		// Such a store gets one more write after each run, which marks the lock as idle
+		this.shared = true;
+		ManualScheduler first = start();
+		ManualScheduler second = start();
+		for (int i = 0; i < 2; i++) {
+			boolean failsAtD = i == 1;
+			loop(i, (work) -> List.of("a", "b", "c", "d", "e").forEach((tenant) -> {
+				if (failsAtD && tenant.equals("d") && this.lost.isEmpty()) {
+					this.down = true;
+				}
+				if (reactive) {
+					work.billReactively(tenant).block();
+				}
+				else {
+					work.bill(tenant);
+				}
+			}));
+		}
+		this.now = SIX;
+		// The second instance skips a and b, runs c, and never learns that the first runs
+		// d
+		this.body = (tenant) -> {
+			if (tenant.equals("b")) {
+				assertThat(CompletableFuture.supplyAsync(() -> catchThrowable(() -> second.fire("loop"))).join())
+					.isInstanceOf(LockStoreException.class);
+			}
+			this.down = tenant.equals("d");
+		};
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> first.fire("loop"));
+		assertThat(this.runs).containsExactly("a", "b", "c", "d");
+		this.body = (tenant) -> {
+		};
+		String job = reactive ? "reactive-billing::" : "billing::";
+		this.runs.forEach((tenant) -> this.lost.add(job + tenant));
+		this.down = false;
+		patiently().until(() -> {
+			List.of(second, first).forEach((scheduler) -> retries(scheduler).forEach(ManualScheduler.Entry::fire));
+			return this.runs.contains("e");
+		});
+		assertThat(this.runs).containsExactly("a", "b", "c", "d", "e");
+		patiently().untilAsserted(() -> assertThat(this.instances.get(0).getBean(Jobs.class).statuses())
+			.filteredOn((status) -> status.name().startsWith(job))
+			.extracting(JobStatus::outcome)
+			.hasSize(5)
+			.containsOnly("succeeded"));
+	}
+
+	@Tag("full")
+	@Test
+	void retryLeavesOutKeysThatWereClaimedOrBusyThoughTheStoreForgetsThem() {
+		ManualScheduler first = start();
+		ManualScheduler second = start();
+		this.now = SIX;
+		loop(0, (work) -> work.bill("a"));
+		first.fire("loop");
+		LeaseRequest other = new LeaseRequest("billing::b", "another-instance", Duration.ofMinutes(5));
+		this.memory.acquire(other, false);
+		loop(1, (work) -> {
+			List.of("a", "b").forEach(work::bill);
+			this.down = this.lost.isEmpty();
+			work.bill("c");
+		});
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> second.fire("loop"));
+		this.memory.release(other);
+		this.down = false;
+		ManualScheduler.Entry retry = awaitRetry(second, "loop");
+		this.lost.add("billing::a");
+		retry.fire();
+		assertThat(this.runs).containsExactly("a", "c");
+	}
+
+	@Tag("full")
+	@Test
+	void taskIsNotRepeatedWhileTheRecordsOfAnotherInstanceAreMissing(CapturedOutput output) {
+		ManualScheduler first = start();
+		ManualScheduler second = start();
+		this.now = SIX;
+		first.fire("loop");
+		loop(1, (work) -> {
+			work.bill("a");
+			this.down = true;
+			work.bill("b");
+		});
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> second.fire("loop"));
+		this.lost.addAll(List.of("billing::a", "billing::b", "billing::c"));
+		this.reads.clear();
+		this.down = false;
+		// The second reading shows that the first check is over
+		patiently().until(() -> this.reads.stream().filter("billing::a"::equals).count() >= 2);
+		this.ahead.addAndGet(Duration.ofMinutes(6).toNanos());
+		patiently().untilAsserted(() -> assertThat(output).contains("Job 'billing::b' is not tried again",
+				"has lost the records of another instance", "any key that the task has not reached"));
+		assertThat(retries(second)).isEmpty();
+	}
+
+	@Tag("full")
+	@Test
+	void refusedKeyThatAnotherInstanceHasHeldIsNotRunButReported(CapturedOutput output) {
+		ManualScheduler scheduler = failAtSix("loop");
+		ManualScheduler.Entry retry = awaitRetry(scheduler, "loop");
+		LeaseRequest other = new LeaseRequest("billing::a", "another-instance", Duration.ofMinutes(5));
+		this.memory.acquire(other, false);
+		retry.fire();
+		this.memory.release(other);
+		patiently().until(() -> {
+			this.ahead.addAndGet(Duration.ofMinutes(1).toNanos());
+			return output.toString().contains("Job 'billing::a' is not tried again");
+		});
+		assertThat(retries(scheduler)).isEmpty();
+		assertThat(this.runs).containsExactly("b", "c");
+	}
+
+	@Tag("full")
+	@Test
+	void gracePeriodBeginsWhenTheTaskEndsAndAgainAfterARepetitionThatRanAKey() {
+		ManualScheduler scheduler = start();
+		this.now = SIX;
+		List<String> refused = new ArrayList<>(List.of("a", "b"));
+		loop(0, (work) -> List.of("a", "b", "c").forEach((tenant) -> {
+			this.down = refused.contains(tenant);
+			catchThrowable(() -> work.bill(tenant));
+			this.down = false;
+			this.ahead.addAndGet(Duration.ofMinutes(6).toNanos());
+		}));
+		scheduler.fire("loop");
+		refused.remove("a");
+		awaitRetry(scheduler, "loop").fire();
+		refused.remove("b");
+		awaitRetry(scheduler, "loop").fire();
+		assertThat(this.runs).containsExactly("c", "a", "b");
+	}
+
+	@Tag("full")
+	@Test
+	void warningCountsAllKeysThatAreGivenUp(CapturedOutput output) {
+		ManualScheduler scheduler = start();
+		this.now = SIX;
+		loop(0, (work) -> List.of("a", "b", "c", "b").forEach((tenant) -> {
+			catchThrowable(() -> work.bill(tenant));
+			this.ahead.addAndGet(Duration.ofMinutes(6).toNanos());
+		}));
+		this.down = true;
+		scheduler.fire("loop");
+		patiently().until(() -> {
+			this.ahead.addAndGet(Duration.ofMinutes(1).toNanos());
+			return output.toString().contains("That applies to 3 keys in all");
+		});
+		assertThat(output).containsOnlyOnce("is not tried again");
+	}
+
+	@Tag("full")
+	@ParameterizedTest
+	@ValueSource(strings = { "daily", "async", "reactive" })
+	void outcomeIsWrittenWhenTheStoreAnswersAgain(String job, CapturedOutput output) {
+		ManualScheduler scheduler = start("distributed-lock.ttl=10m");
+		this.now = SIX;
+		this.body = (name) -> this.down = true;
+		scheduler.fire(job);
+		patiently().until(() -> this.refusals.get() >= 2);
+		this.down = false;
+		patiently().until(() -> JobApplication.status(this.instances.get(0), job).outcome(), "succeeded"::equals);
+		assertThat(output).doesNotContain("was not recorded");
+	}
+
+	@Tag("full")
+	@Test
+	void outcomeIsGivenUpWhenTheLeaseWouldHaveEnded(CapturedOutput output) {
+		ManualScheduler scheduler = start("distributed-lock.ttl=10m");
+		this.now = SIX;
+		this.body = (name) -> this.down = true;
+		scheduler.fire("daily");
+		assertThat(output).doesNotContain("was not recorded");
+		this.ahead.addAndGet(Duration.ofMinutes(10).toNanos());
+		patiently().untilAsserted(() -> assertThat(output).contains("The end of job 'daily' was not recorded"));
+	}
+
+	@Tag("full")
+	@Test
+	void lateOutcomeLeavesTheRecordOfALaterRun() {
+		JobStore store = new JobStore(this.memory, this.memory.jobRecords(), "job", Duration.ofMinutes(1), () -> true);
+		Duration hour = Duration.ofHours(1);
+		RecordCopy late = new RecordCopy(store, "first", 5, 6, "owner=first end=1", hour, hour);
+		assertThat(new RecordCopy(store, "first", 5, 5, "owner=first", hour, hour).restore().join()).isTrue();
+		store.tryLock("second", hour).join();
+		assertThat(late.restore().join()).as("while another caller holds the lock").isFalse();
+		store.write("second", 6, "owner=second", hour).join();
+		store.release("second").join();
+		assertThat(late.restore().join()).isTrue();
+		assertThat(store.peek().join().text()).isEqualTo("owner=second");
+	}
+
+	private void loop(int instance, Consumer<Work> code) {
+		this.instances.get(instance).getBean(Loops.class).code = code;
+	}
+
+	private static List<ManualScheduler.Entry> retries(ManualScheduler scheduler) {
+		return List.copyOf(scheduler.entries).stream().skip(ANNOTATED).filter((entry) -> entry.due != null).toList();
+	}
+
 	private ManualScheduler failAtSix(String task, String... properties) {
 		ManualScheduler scheduler = start(properties);
 		this.now = SIX;
@@ -275,6 +510,10 @@ class RetryTests {
 		ManualScheduler scheduler = new ManualScheduler(() -> this.now);
 		this.instances.add(JobApplication.start((beans) -> {
 			beans.registerBean(LockStore.class, () -> failing(LockStore.class, this.memory));
+			beans.addBeanFactoryPostProcessor((factory) -> factory.registerSingleton("distributedLockJobs",
+					new Jobs(() -> factory.getBean(LockOperations.class), () -> Duration.ofSeconds(20),
+							() -> factory.getBean(DistributedLockProperties.class).getJobGracePeriod(),
+							() -> System.nanoTime() + this.ahead.get())));
 			beans.registerBean(ManualScheduler.class, () -> scheduler);
 			beans.registerBean("taskExecutor", SyncTaskExecutor.class);
 			beans.registerBean(LockFailureListener.class, () -> (failure) -> this.failures.incrementAndGet());
@@ -294,9 +533,25 @@ class RetryTests {
 				(proxy, method, arguments) -> {
 					String name = method.getName();
 					if (this.down && List.of("acquire", "read", "write").contains(name)) {
+						this.refusals.incrementAndGet();
 						return unavailable();
 					}
+					if (name.equals("mode") && this.shared) {
+						return "standalone";
+					}
 					Object result = method.invoke(target, arguments);
+					if (name.equals("write") && this.lost.contains(arguments[0])) {
+						this.rewritten.put(arguments[0],
+								new JobRecordStore.Snapshot((long) arguments[2], (String) arguments[3], null, 0));
+					}
+					if (name.equals("read") && this.lost.contains(arguments[0])) {
+						this.reads.add((String) arguments[0]);
+						JobRecordStore.Snapshot left = this.rewritten.getOrDefault(arguments[0],
+								new JobRecordStore.Snapshot(0, "", null, 0));
+						return ((CompletionStage<?>) result).thenApply(JobRecordStore.Snapshot.class::cast)
+							.thenApply((found) -> new JobRecordStore.Snapshot(left.version(), left.text(),
+									found.holder(), found.time()));
+					}
 					if (name.equals("read") && this.forgetful) {
 						return ((CompletionStage<?>) result).thenApply(JobRecordStore.Snapshot.class::cast)
 							.thenApply((found) -> new JobRecordStore.Snapshot(found.version(), "", found.holder(),
@@ -317,13 +572,15 @@ class RetryTests {
 
 		private final Work work;
 
+		private volatile Consumer<Work> code = (billing) -> List.of("a", "b", "c").forEach(billing::bill);
+
 		Loops(Work work) {
 			this.work = work;
 		}
 
 		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
 		void loop() {
-			List.of("a", "b", "c").forEach(this.work::bill);
+			this.code.accept(this.work);
 		}
 
 		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
@@ -414,6 +671,11 @@ class RetryTests {
 		@ScheduledLock(name = "shipping", key = "#p0")
 		void ship(String tenant) {
 			this.body.accept(tenant);
+		}
+
+		@ScheduledLock(name = "reactive-billing", key = "#p0", retryCallingTask = true)
+		Mono<Void> billReactively(String tenant) {
+			return Mono.fromRunnable(() -> this.body.accept(tenant));
 		}
 
 		@ScheduledLock(name = "billing", key = "#p0", retryCallingTask = true)

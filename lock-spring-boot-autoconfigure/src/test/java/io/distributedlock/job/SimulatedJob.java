@@ -46,6 +46,11 @@ final class SimulatedJob implements AutoCloseable {
 	 */
 	boolean failing;
 
+	/**
+	 * Whether the next executions of tasks in code throw before they call the job.
+	 */
+	boolean taskThrows;
+
 	private final List<Instance> instances = new ArrayList<>();
 
 	private volatile Instant now = MIDNIGHT;
@@ -76,7 +81,12 @@ final class SimulatedJob implements AutoCloseable {
 	 */
 	Instance startInCode(BiConsumer<ScheduledTaskRegistrar, Runnable> tasks) {
 		Instance instance = new Instance("inCode");
-		return instance.schedule(tasks, instance::inCode);
+		return instance.schedule(tasks, () -> {
+			if (this.taskThrows) {
+				throw new TaskFailure();
+			}
+			instance.inCode();
+		});
 	}
 
 	void loseRecord() {
@@ -112,6 +122,10 @@ final class SimulatedJob implements AutoCloseable {
 	public void close() {
 		this.instances.forEach(Instance::kill);
 		this.locks.stop();
+	}
+
+	private static final class TaskFailure extends RuntimeException {
+
 	}
 
 	/**
@@ -205,9 +219,18 @@ final class SimulatedJob implements AutoCloseable {
 			for (ManualScheduler.Entry entry : this.scheduler.entries) {
 				if (this.executing == null && !entry.isDone() && !entry.due.isAfter(this.world.now)) {
 					this.executing = entry;
-					entry.task.run();
+					execute(entry);
 					endExecution();
 				}
+			}
+		}
+
+		private void execute(ManualScheduler.Entry entry) {
+			try {
+				entry.task.run();
+			}
+			catch (TaskFailure ignored) {
+				// A scheduler logs it and goes on
 			}
 		}
 
