@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.List;
 
 import io.distributedlock.LockException;
-import io.distributedlock.LockHolder;
 import io.distributedlock.engine.LockAttempt;
 import io.distributedlock.engine.LockListener;
 import io.distributedlock.job.Jobs;
@@ -47,11 +46,8 @@ final class LeaderCheck implements LockListener, SmartInitializingSingleton {
 
 	@Override
 	public void notAcquired(LockAttempt attempt, @Nullable LockException failure, Duration waited) {
-		String holder = this.keyEndings.stream().anyMatch(attempt.key()::endsWith) ? attempt.holder() : null;
-		if (holder != null) {
-			String[] parts = holder.split("[@/]", -1);
-			this.jobs.checkApplication(attempt.key(),
-					new LockHolder(parts[0], parts[1], Long.parseLong(parts[2]), null));
+		if (this.keyEndings.stream().anyMatch(attempt.key()::endsWith)) {
+			this.jobs.checkApplication(attempt);
 		}
 	}
 

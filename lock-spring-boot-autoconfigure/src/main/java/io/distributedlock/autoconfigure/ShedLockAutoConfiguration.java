@@ -1,9 +1,11 @@
 package io.distributedlock.autoconfigure;
 
 import io.distributedlock.LockOperations;
+import io.distributedlock.job.Jobs;
 import io.distributedlock.shedlock.DistributedLockProvider;
 import net.javacrumbs.shedlock.core.LockProvider;
 
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -21,6 +23,12 @@ import org.springframework.context.annotation.Lazy;
 @ConditionalOnClass(LockProvider.class)
 @ConditionalOnBean({ LockOperations.class, DistributedLockProperties.class })
 public final class ShedLockAutoConfiguration {
+
+	@Bean
+	@ConditionalOnBean(Jobs.class)
+	ShedLockCheck distributedLockShedLockCheck(ListableBeanFactory beans, Jobs jobs) {
+		return new ShedLockCheck(beans, jobs);
+	}
 
 	@Bean
 	@Lazy

@@ -20,7 +20,9 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.OnContention;
 import io.distributedlock.integration.DistributedLockRegistry;
+import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.shedlock.DistributedLockProvider;
+import io.distributedlock.store.LockStore;
 import io.micrometer.core.instrument.MeterRegistry;
 import net.javacrumbs.shedlock.core.LockAssert;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -31,7 +33,9 @@ import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.micrometer.metrics.autoconfigure.CompositeMeterRegistryAutoConfiguration;
@@ -39,6 +43,8 @@ import org.springframework.boot.micrometer.metrics.autoconfigure.MetricsAutoConf
 import org.springframework.boot.micrometer.metrics.autoconfigure.export.simple.SimpleMetricsExportAutoConfiguration;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.event.EventListener;
@@ -89,6 +95,30 @@ class LibraryLocksTests {
 			assertThat(LockLease.ensureCurrent().remainingValidity()).isGreaterThan(Duration.ofMinutes(110));
 			extended.unlock();
 		});
+	}
+
+	@Test
+	@Tag("full")
+	@ExtendWith(OutputCaptureExtension.class)
+	void warnsOnceOfAJobOfShedLockThatAnotherApplicationHolds(CapturedOutput output) {
+		LockStore store = new MemoryLockStore();
+		ApplicationContextRunner shared = this.contextRunner.withBean(LockStore.class, () -> store);
+		shared.withPropertyValues("spring.application.name=orders").run((orders) -> {
+			LockConfiguration job = new LockConfiguration(Instant.now(), "cleanup", Duration.ofHours(1),
+					Duration.ofMinutes(30));
+			orders.getBean(LockProvider.class).lock(job).orElseThrow().unlock();
+			orders.getBean(LockOperations.class).acquireAsync(LockSpec.of("stock")).join();
+			assertThat(orders.getBean(LockProvider.class).lock(job)).isEmpty();
+			assertThat(output).doesNotContain("is also used");
+			shared.withPropertyValues("spring.application.name=billing").run((billing) -> {
+				assertThat(billing.getBean(LockProvider.class).lock(job)).isEmpty();
+				assertThat(billing.getBean(LockProvider.class).lock(job)).isEmpty();
+				assertThat(billing.getBean(LockOperations.class)
+					.tryAcquire(LockSpec.of("stock").withWaitTime(Duration.ZERO))).isEmpty();
+			});
+		});
+		assertThat(output).containsOnlyOnce("is also used")
+			.contains("Lock 'cleanup' is also used by the application 'orders'", "distributed-lock.key-prefix");
 	}
 
 	@Test
