@@ -50,6 +50,12 @@ final class PropertyNames {
 	private static final Pattern TIMEOUT = Pattern
 		.compile("(?i)(?<=[._])(default.?)?((?<!distributed.)lock.?)?time.?out$");
 
+	/**
+	 * The prefix, and two or more parts of which the first may be the name of a lock.
+	 */
+	private static final Pattern NAMED = Pattern
+		.compile("(?i)(.*?lock([._]))(?!(?:locks?|defaults?|global)[._])(([^._]+)[._].+)");
+
 	private final Map<String, Class<?>> types = new TreeMap<>();
 
 	PropertyNames() {
@@ -106,13 +112,37 @@ final class PropertyNames {
 			.replaceFirst("ttl");
 		Matcher timeout = TIMEOUT.matcher(written);
 		if (timeout.find()) {
-			String asTtl = timeout.replaceFirst("ttl");
+			String asTtl = withLocks(timeout.replaceFirst("ttl"));
 			String ttl = nearest(asTtl);
 			if (ttl.endsWith(".ttl") && distance(asTtl, ttl) <= 2) {
 				return List.of(ttl.replaceFirst("ttl$", "wait-time"), ttl);
 			}
 		}
-		return List.of(nearest(written));
+		return List.of(nearest(withLocks(written)));
+	}
+
+	/**
+	 * Insert {@code locks} if that makes the setting of one lock. The global property
+	 * with the same ending would change all locks.
+	 */
+	private String withLocks(String written) {
+		Matcher named = NAMED.matcher(written);
+		if (!named.matches() || isKnownGroup(named.group(4))) {
+			return written;
+		}
+		String completed = named.group(1) + "locks" + named.group(2) + named.group(3);
+		String ofLock = nearest(completed);
+		String plain = nearest(written);
+		boolean better = distance(completed, ofLock) < Math.min(distance(written, plain), 3)
+				&& sameEnding(written, ofLock) >= sameEnding(written, plain);
+		return better ? completed : written;
+	}
+
+	private boolean isKnownGroup(String part) {
+		return this.types.keySet()
+			.stream()
+			.map((name) -> name.split("\\.", -1))
+			.anyMatch((parts) -> parts.length > 2 && distance(part, parts[1]) <= ((part.length() > 5) ? 1 : 0));
 	}
 
 	/**

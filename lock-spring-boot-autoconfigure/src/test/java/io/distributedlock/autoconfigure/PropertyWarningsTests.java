@@ -50,6 +50,16 @@ class PropertyWarningsTests {
 			distributed-lock.locks.stock.tll, distributed-lock.locks.stock.ttl
 			distributed-lock.lock.stock.ttl, distributed-lock.locks.stock.ttl
 			distributed-lock.locks.Reports.monthly.ttl, distributed-lock.locks[Reports.monthly].ttl
+			distributed-lock.order.ttl, distributed-lock.locks.order.ttl
+			distributed-lock.db.ttl, distributed-lock.locks.db.ttl
+			distributed-lock.daily-report.lease-time, distributed-lock.locks.daily-report.ttl
+			distributed-lock.order.wait-tme, distributed-lock.locks.order.wait-time
+			distributed-lock.order.enabled, distributed-lock.locks.order.enabled
+			distributed-lock.Reports.monthly.ttl, distributed-lock.locks[Reports.monthly].ttl
+			DISTRIBUTED_LOCK_ORDER_WAIT_TIME, DISTRIBUTEDLOCK_LOCKS_ORDER_WAITTIME
+			DISTRIBUTED_LOCK_WAIT_TIM, DISTRIBUTEDLOCK_WAITTIME
+			distributed-lock.defaults.ttl, distributed-lock.ttl
+			distributed-lock.redis.ttl, distributed-lock.ttl
 			distributed-locks.ttl, distributed-lock.ttl
 			distributed.lock.ttl, distributed-lock.ttl
 			distibuted-lock.ttl, distributed-lock.ttl
@@ -87,6 +97,7 @@ class PropertyWarningsTests {
 					distributed-lock.lockTimeout, distributed-lock.wait-time, distributed-lock.ttl
 					distributed-lock.default-timeout, distributed-lock.wait-time, distributed-lock.ttl
 					distributed-lock.locks.stock.timeout, distributed-lock.locks.stock.wait-time, distributed-lock.locks.stock.ttl
+					distributed-lock.stock.timeout, distributed-lock.locks.stock.wait-time, distributed-lock.locks.stock.ttl
 					DISTRIBUTED_LOCK_TIMEOUT, DISTRIBUTEDLOCK_WAITTIME, DISTRIBUTEDLOCK_TTL
 					""")
 	void explainsBothMeaningsOfATimeout(String written, String waitTime, String ttl, CapturedOutput output) {
