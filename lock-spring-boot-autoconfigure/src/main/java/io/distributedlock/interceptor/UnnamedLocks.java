@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
@@ -24,6 +25,12 @@ final class UnnamedLocks {
 	private static final Log logger = LogFactory.getLog(UnnamedLocks.class);
 
 	private static final int MAX_LISTED = 10;
+
+	/**
+	 * The fixed text of a key that does not say which kind of data it locks. Any other
+	 * text, such as {@code user:}, does the work of a name.
+	 */
+	private static final Pattern NAMELESS = Pattern.compile("(?i)(?:\\P{L}|distributed|redis|locks?|mutex|key|id)*+");
 
 	private UnnamedLocks() {
 	}
@@ -58,6 +65,7 @@ final class UnnamedLocks {
 				}
 			}
 		}
+		groups.keySet().removeIf(NAMELESS.asMatchPredicate().negate());
 		groups.values()
 			.stream()
 			.map(Map::values)

@@ -46,7 +46,12 @@ class UnnamedLocksTests {
 	}
 
 	@Test
-	void sameFixedTextDoesNot(CapturedOutput output) {
+	void fixedTextThatSaysWhatIsLockedIsAsGoodAsAName(CapturedOutput output) {
+		assertThat(StartWarnings.of(output, Users.class, Profiles.class)).isEmpty();
+	}
+
+	@Test
+	void fixedTextThatSaysNothingIsNot(CapturedOutput output) {
 		assertThat(StartWarnings.of(output, PrefixedOrders.class, PrefixedCustomers.class))
 			.contains("'lock:' + #customerId on ", "'lock:' + #orderId on ");
 	}
@@ -127,6 +132,24 @@ class UnnamedLocksTests {
 
 		@DistributedLock(key = "'lock:' + #customerId")
 		void edit(long customerId) {
+		}
+
+	}
+
+	static class Users {
+
+		@DistributedLock(key = "'user:' + #id")
+		@DistributedLock(key = "'lock:user-' + #id + ':key'")
+		void edit(long id) {
+		}
+
+	}
+
+	static class Profiles {
+
+		@DistributedLock(key = "'user:' + #request.id()")
+		@DistributedLock(key = "'lock:user-' + #request.id() + ':key'")
+		void edit(Order request) {
 		}
 
 	}
