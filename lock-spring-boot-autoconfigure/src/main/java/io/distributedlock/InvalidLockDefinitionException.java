@@ -10,6 +10,8 @@ import org.jspecify.annotations.Nullable;
  */
 public class InvalidLockDefinitionException extends LockException {
 
+	private final String annotation;
+
 	private final String location;
 
 	private final String problem;
@@ -24,10 +26,36 @@ public class InvalidLockDefinitionException extends LockException {
 	 * @param cause the underlying error, or null
 	 */
 	public InvalidLockDefinitionException(String location, String problem, String action, @Nullable Throwable cause) {
-		super("Invalid @DistributedLock on %s: %s %s".formatted(location, problem, action), cause);
+		this("@DistributedLock", location, problem, action, cause);
+	}
+
+	/**
+	 * Create the exception for an annotation that stands for {@code @DistributedLock}.
+	 * @param annotation the annotation as it was written, such as {@code @ScheduledLock}
+	 * @param location the annotated class or method
+	 * @param problem the problem, with the attribute and its value
+	 * @param action what to change, an imperative sentence
+	 * @param cause the underlying error, or null
+	 * @hidden
+	 */
+	@InternalApi
+	public InvalidLockDefinitionException(String annotation, String location, String problem, String action,
+			@Nullable Throwable cause) {
+		super("Invalid %s on %s: %s %s".formatted(annotation, location, problem, action), cause);
+		this.annotation = annotation;
 		this.location = location;
 		this.problem = problem;
 		this.action = action;
+	}
+
+	/**
+	 * Return the annotation as it was written.
+	 * @return its simple name, after an {@code @}
+	 * @hidden
+	 */
+	@InternalApi
+	public String getAnnotation() {
+		return this.annotation;
 	}
 
 	/**

@@ -32,7 +32,8 @@ final class InvalidLockDefinitionFailureAnalyzer extends AbstractFailureAnalyzer
 	}
 
 	private static String describe(InvalidLockDefinitionException cause) {
-		return "The @DistributedLock on %s cannot work:%n%n    %s".formatted(cause.getLocation(), cause.getProblem());
+		return "The %s on %s cannot work:%n%n    %s".formatted(cause.getAnnotation(), cause.getLocation(),
+				cause.getProblem());
 	}
 
 }

@@ -248,8 +248,9 @@ final class LockAnnotationParser {
 		}
 		if (bySchedule) {
 			throw reader.invalid(
-					"It is a @ScheduledLock, or its minHold is '%s', but the method is not @Scheduled."
-						.formatted(DistributedLock.BY_SCHEDULE),
+					annotation.getMetaTypes().contains(ScheduledLock.class) ? "The method is not @Scheduled."
+							: "Its minHold is '%s', but the method is not @Scheduled."
+								.formatted(DistributedLock.BY_SCHEDULE),
 					((target.parameterCount() == 0)
 							? "Add @Scheduled, with cron = \"-\" if a task of a SchedulingConfigurer calls the method. "
 							: "Set its key, such as \"#tenant\", if a @Scheduled method or a task of a SchedulingConfigurer calls it. ")

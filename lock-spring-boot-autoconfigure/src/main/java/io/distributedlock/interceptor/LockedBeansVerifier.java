@@ -115,6 +115,8 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		LockedListeners.reportSkips(beans.values());
 		UnnamedLocks.report(beans.values());
 		UnfencedWriters.report(beans.values());
+		DisabledScheduling.report(this.beanFactory, beans.values(), Stream.of(this.beanFactory.getBeanDefinitionNames())
+			.flatMap((name) -> Stream.ofNullable(typeOf(name))));
 	}
 
 	private LockedBean lockedBean(String name, Class<?> userClass, LockedMethods methods) {
@@ -166,7 +168,12 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		}
 		Class<?> userClass = AopProxyUtils.ultimateTargetClass(bean);
 		if (!isLocked(bean)) {
-			problems.add(new InvalidLockDefinitionException("%s (bean '%s')".formatted(userClass.getName(), name),
+			String annotations = TargetMethod.namesOf(TargetMethod.methodsOf(userClass)
+				.stream()
+				.flatMap((method) -> TargetMethod.of(method, userClass).annotations().stream())
+				.toList());
+			problems.add(new InvalidLockDefinitionException(annotations,
+					"%s (bean '%s')".formatted(userClass.getName(), name),
 					"The bean has no proxy, so its methods run without their locks. It was probably created early, "
 							+ "because a post-processor needs it.",
 					"Make the @Bean method of that post-processor static, and let it get this bean from an "
@@ -237,6 +244,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		for (Method method : ReflectionUtils.getAllDeclaredMethods(userClass)) {
 			if (!TargetMethod.annotationsOf(method).isEmpty() && !isDeclaredByInterface(method, proxy, userClass)) {
 				problems.add(new InvalidLockDefinitionException(
+						TargetMethod.namesOf(TargetMethod.annotationsOf(method)),
 						"%s (bean '%s')".formatted(LockedMethod.describe(method), name),
 						"The proxy of the bean implements its interfaces, none of which declares the method: it would "
 								+ "run without the lock.",

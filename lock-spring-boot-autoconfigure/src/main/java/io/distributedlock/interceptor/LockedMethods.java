@@ -99,15 +99,20 @@ final class LockedMethods extends StaticMethodMatcherPointcut {
 		if (annotations.isEmpty()) {
 			return Optional.empty();
 		}
-		this.parser.checkProxyable(annotations, target, this.classProxies);
+		boolean proxyable = false;
 		try {
+			this.parser.checkProxyable(annotations, target, this.classProxies);
+			proxyable = true;
 			return Optional.of(this.parser.parse(annotations, target));
 		}
 		catch (InvalidLockDefinitionException ex) {
-			if (this.lenient) {
-				return Optional.of(LockedMethod.refusing(ex));
+			InvalidLockDefinitionException named = new InvalidLockDefinitionException(TargetMethod.namesOf(annotations),
+					ex.getLocation(), ex.getProblem(), ex.getAction(), ex.getCause());
+			// Only a proxy can refuse the calls
+			if (this.lenient && proxyable) {
+				return Optional.of(LockedMethod.refusing(named));
 			}
-			throw ex;
+			throw named;
 		}
 	}
 

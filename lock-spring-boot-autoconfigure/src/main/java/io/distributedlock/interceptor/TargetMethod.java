@@ -94,6 +94,15 @@ record TargetMethod(Method invoked, Method method, Class<?> userClass) {
 	}
 
 	/**
+	 * Return the names of annotations as they were written, such as
+	 * {@code @ScheduledLock}.
+	 */
+	static String namesOf(List<MergedAnnotation<DistributedLock>> annotations) {
+		return String.join(" or ",
+				annotations.stream().map((each) -> "@" + each.getRoot().getType().getSimpleName()).distinct().toList());
+	}
+
+	/**
 	 * Find the annotations of interface methods that an inherited method implements,
 	 * although its class does not implement the interface.
 	 */

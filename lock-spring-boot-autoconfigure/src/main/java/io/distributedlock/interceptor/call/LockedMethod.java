@@ -144,8 +144,8 @@ public final class LockedMethod {
 	 */
 	LockedCall computeKeys(MethodInvocation invocation) {
 		if (this.problem != null) {
-			throw new InvalidLockDefinitionException(this.problem.getLocation(), this.problem.getProblem(),
-					this.problem.getAction(), this.problem);
+			throw new InvalidLockDefinitionException(this.problem.getAnnotation(), this.problem.getLocation(),
+					this.problem.getProblem(), this.problem.getAction(), this.problem);
 		}
 		if (this.constantCall != null) {
 			return this.constantCall;

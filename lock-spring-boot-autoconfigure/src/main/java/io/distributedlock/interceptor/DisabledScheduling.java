@@ -1,0 +1,74 @@
+package io.distributedlock.interceptor;
+
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.List;
+import java.util.stream.Stream;
+
+import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.interceptor.selfcall.LockedBean;
+import io.distributedlock.job.Job;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Warns if an application has jobs but no scheduling. Spring ignores {@code @Scheduled}
+ * silently then, and a job that no instance schedules is never overdue.
+ */
+final class DisabledScheduling {
+
+	private static final Log logger = LogFactory.getLog(DisabledScheduling.class);
+
+	private static final int MAX_LISTED = 10;
+
+	private DisabledScheduling() {
+	}
+
+	/**
+	 * Log the warning if it applies.
+	 * @param types the types of all beans, as a job may have no schedule of its own
+	 */
+	static void report(ListableBeanFactory beanFactory, Collection<LockedBean> beans, Stream<Class<?>> types) {
+		if (beanFactory.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, true, false).length > 0
+				|| beans.stream().noneMatch(DisabledScheduling::hasJob)) {
+			return;
+		}
+		List<String> methods = types.flatMap(DisabledScheduling::scheduledMethods)
+			.map(LockedMethod::describe)
+			.distinct()
+			.sorted()
+			.toList();
+		if (!methods.isEmpty()) {
+			logger
+				.warn(("Scheduling is not enabled, so these @Scheduled methods and their jobs are never started: %s%s. "
+						+ "Add @EnableScheduling to a configuration class, unless this instance should run no jobs.")
+					.formatted(String.join(", ", methods.stream().limit(MAX_LISTED).toList()),
+							(methods.size() > MAX_LISTED) ? " and %d more".formatted(methods.size() - MAX_LISTED)
+									: ""));
+		}
+	}
+
+	private static boolean hasJob(LockedBean bean) {
+		for (Method method : TargetMethod.methodsOf(bean.type())) {
+			if (bean.locks().apply(method).stream().anyMatch((lock) -> lock.job() != null)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	private static Stream<Method> scheduledMethods(Class<?> type) {
+		try {
+			return TargetMethod.methodsOf(ClassUtils.getUserClass(type)).stream().filter(Job::isScheduled);
+		}
+		catch (IllegalStateException | LinkageError ex) {
+			logger.debug("The methods of a bean are not known", ex);
+			return Stream.empty();
+		}
+	}
+
+}
