@@ -22,6 +22,26 @@ import org.springframework.core.annotation.AliasFor;
  * method if the job is running or its due time is claimed. A record in the store has the
  * claimed due times and the outcome of the last run. A call by hand runs whenever the job
  * is idle. For anything else, use {@code @DistributedLock}.
+ * <p>
+ * A method may have several schedules. If two cron expressions give the same time, the
+ * job runs once. A changed schedule applies as soon as an instance starts with it. A
+ * schedule with only an {@code initialDelay} runs once on every instance. If two
+ * different jobs must not overlap, add the same {@code @DistributedLock} to both, with a
+ * {@code waitTime} that is longer than a run.
+ * <p>
+ * A call from a controller, a message listener or another job is a call by hand. The
+ * attempts of a {@code @Retryable} job are not skipped either. If the caller is a
+ * scheduled task without this annotation, the job takes the due time of that task, and
+ * only one instance runs it. That includes calls by an event listener on the thread of
+ * the task. If two tasks call the job for the same due time, it runs once, with a
+ * warning.
+ * <p>
+ * A task that was passed directly to a scheduler has no known due times. If it repeats on
+ * a {@code ThreadPoolTaskScheduler} or a {@code ScheduledExecutorService}, one instance
+ * runs the job each time, and another takes over when the job has not started for a
+ * minute. If it runs once, or on Spring Boot's scheduler for virtual threads, every
+ * instance runs the job. If the job has a {@link #minHold()} or a schedule of its own,
+ * the call counts as a call by hand, and causes no warning.
  *
  * @since 0.1.0
  * @see LockLease#ensureCurrent()
@@ -43,7 +63,9 @@ public @interface ScheduledLock {
 	/**
 	 * SpEL expression that divides the job, for example by tenant. Each key has its own
 	 * lock and record, and runs once for each due time. A method with a key needs no
-	 * {@code @Scheduled}: it gets the due time of the scheduled task that calls it.
+	 * {@code @Scheduled}: it gets the due time of the scheduled task that calls it. If
+	 * the tenant is in a {@code ThreadLocal}, read it from a bean, as in
+	 * {@code "@tenants.current()"}.
 	 * @return the expression; if empty, the job has one lock
 	 * @since 0.1.0
 	 * @see DistributedLock#key()
@@ -90,9 +112,9 @@ public @interface ScheduledLock {
 
 	/**
 	 * Whether a scheduled task that calls this job, such as a loop over tenants, may be
-	 * executed again if the store fails at its due time. Keys that have run are skipped
-	 * then, but all other code of the task runs again, and can overlap the next execution
-	 * of that task.
+	 * executed again if the store fails at its due time. Keys that this instance has run,
+	 * or has seen claimed or busy, are skipped then, but all other code of the task runs
+	 * again, and can overlap the next execution of that task.
 	 * <p>
 	 * The job's own {@code @Scheduled}, and a task that is a method reference to the job,
 	 * have no other code. They are tried again regardless of this attribute.

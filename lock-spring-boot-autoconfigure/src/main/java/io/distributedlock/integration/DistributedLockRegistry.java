@@ -19,7 +19,17 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
  * again, also by another registry with the same name.
  * <p>
  * Locks are renewed while they are held, without a task scheduler, unless the
- * specification says otherwise.
+ * specification says otherwise. {@code unlock()} throws a
+ * {@link java.util.ConcurrentModificationException} if the lock was lost, as in
+ * {@code RedisLockRegistry}. A thread that enters a lost lock again gets a
+ * {@link io.distributedlock.LockLostException}.
+ * <p>
+ * The locks of the auto-configured registry have the name {@code spring-integration}, and
+ * keys such as {@code spring-integration::42}.
+ * <p>
+ * If a leader stops, another instance is elected at once. If it dies, the election takes
+ * until the time to live is over. If its lock is deleted in Redis, a renewal finds that
+ * out within a third of that time, and the leader steps down at its next heartbeat.
  * <p>
  * On Spring Boot 3.5, use {@link Boot3LockRegistry} instead.
  *

@@ -27,11 +27,13 @@ import org.springframework.util.Assert;
  * {@link io.distributedlock.ScheduledLock @ScheduledLock} with the same name: they
  * exclude each other, and a thread that has one may enter the other. Names with
  * characters that {@code @ScheduledLock} does not allow are keys of the name
- * {@code shedlock}.
+ * {@code shedlock}. Metrics show all these locks under that name. Both of ShedLock's
+ * intercept modes work.
  * <p>
- * {@code lockAtMostFor} is a hard limit, as everywhere in ShedLock. A lock that is not
- * released lasts for at least {@linkplain LockSpec#MIN_TTL 100 ms}, and extending a lock
- * never shortens it.
+ * {@code lockAtMostFor} is a hard limit, as everywhere in ShedLock, and
+ * {@code distributed-lock.max-hold} does not shorten it. A lock that is not released
+ * lasts for at least {@linkplain LockSpec#MIN_TTL 100 ms}, and extending a lock never
+ * shortens it.
  *
  * @since 0.1.0
  */
@@ -61,8 +63,9 @@ public final class DistributedLockProvider implements ExtensibleLockProvider {
 	 * Create a provider for a store that limits the time to live, as a quorum does.
 	 * <p>
 	 * A lock with a longer {@code lockAtMostFor} is renewed until that time is over, or
-	 * the thread that locked it has ended. It cannot be extended beyond that time: this
-	 * causes a {@link LockExtensionException}, and the lock stays as it is. A longer
+	 * the thread that locked it has ended. It cannot be extended beyond that time, and no
+	 * lock can be extended by more than the limit: this causes a
+	 * {@link LockExtensionException}, and the lock stays as it is. A longer
 	 * {@code lockAtLeastFor} may end early if nodes restart and lose their data.
 	 * @param locks where to acquire the locks
 	 * @param maxTtl the longest time to live that the store accepts

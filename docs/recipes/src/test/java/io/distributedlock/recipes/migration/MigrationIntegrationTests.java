@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.locks.Lock;
+import java.util.stream.IntStream;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
@@ -16,6 +17,7 @@ import io.distributedlock.integration.DistributedLockRegistry;
 import io.distributedlock.recipes.RecipesDocument;
 import io.distributedlock.recipes.database.DatabaseServer;
 import io.distributedlock.shedlock.DistributedLockProvider;
+import jakarta.persistence.EntityManager;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
@@ -42,6 +44,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.integration.redis.util.RedisLockRegistry;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
 import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -63,7 +66,8 @@ class MigrationIntegrationTests {
 		redis = new RedisServer(port);
 		redis.start();
 		context = new SpringApplicationBuilder(Application.class).web(WebApplicationType.NONE)
-			.run("--spring.data.redis.port=" + port, "--spring.datasource.generate-unique-name=true");
+			.run("--spring.data.redis.port=" + port, "--spring.datasource.generate-unique-name=true",
+					"--distributed-lock.locks.wallet.wait-time=2m");
 	}
 
 	@AfterAll
@@ -76,6 +80,55 @@ class MigrationIntegrationTests {
 		finally {
 			redis.stop();
 		}
+	}
+
+	@Test
+	void debitIsLostWithoutTheTransactionThatTheAspectOpened() {
+		Wallets wallets = context.getBean(Wallets.class);
+		open(1);
+		wallets.debitWithTheAspect(1, 10);
+		assertThat(balance(1)).isEqualTo(90);
+		wallets.debitWithoutATransaction(1, 10);
+		assertThat(balance(1)).isEqualTo(90);
+		wallets.debit(1, 10);
+		assertThat(balance(1)).isEqualTo(80);
+	}
+
+	@Test
+	void debitOutlivesARollbackOfItsCallerAsItDidWithTheAspect() {
+		Wallets wallets = context.getBean(Wallets.class);
+		open(2);
+		context.getBean(TransactionTemplate.class).executeWithoutResult((caller) -> {
+			wallets.debitWithTheAspect(2, 10);
+			wallets.debit(2, 10);
+			caller.setRollbackOnly();
+		});
+		assertThat(balance(2)).isEqualTo(80);
+	}
+
+	@Test
+	void releaseWithTheAspectAndOurLockLosesNoDebitBesideItsNeighbours() {
+		Wallets wallets = context.getBean(Wallets.class);
+		open(3);
+		together(() -> wallets.debitWithTheAspect(3, 1), () -> wallets.debitWithBothLocks(3, 1));
+		together(() -> wallets.debitWithBothLocks(3, 1), () -> wallets.debit(3, 1));
+		assertThat(balance(3)).isEqualTo(20);
+	}
+
+	private static void together(Runnable one, Runnable other) {
+		CompletableFuture<Void> others = CompletableFuture
+			.runAsync(() -> IntStream.range(0, 20).forEach((i) -> other.run()));
+		IntStream.range(0, 20).forEach((i) -> one.run());
+		others.join();
+	}
+
+	private static void open(long id) {
+		context.getBean(TransactionTemplate.class)
+			.executeWithoutResult((status) -> context.getBean(EntityManager.class).persist(new Wallet(id, 100)));
+	}
+
+	private static long balance(long id) {
+		return context.getBean(EntityManager.class).find(Wallet.class, id).balance();
 	}
 
 	@Test
@@ -166,7 +219,7 @@ class MigrationIntegrationTests {
 
 	@SpringBootConfiguration
 	@EnableAutoConfiguration
-	@Import({ Shipping.class, SlowCarrier.class })
+	@Import({ Shipping.class, SlowCarrier.class, Wallets.class, OwnAspect.class, OwnAspect.NewTransaction.class })
 	static class Application {
 
 		@Bean
