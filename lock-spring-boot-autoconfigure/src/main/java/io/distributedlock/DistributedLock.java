@@ -226,8 +226,10 @@ public @interface DistributedLock {
 	 * wait for the outcome of the first.
 	 * <p>
 	 * {@link #onContention()} applies to a refused call, with a
-	 * {@link DuplicateCallException}. The lock itself is free, so other methods can take
-	 * it. Not for shared locks, permits, jobs or a method with a {@link #minHold()}.
+	 * {@link DuplicateCallException}. The time begins with the success, and neither a
+	 * refusal nor the {@code ttl} changes it. The lock itself is free, so other methods
+	 * can take it. Not for shared locks, permits, jobs or a method with a
+	 * {@link #minHold()}.
 	 * @return the time, from 100 ms to 365 days; if empty or zero, no call is refused
 	 * @since 0.1.0
 	 */

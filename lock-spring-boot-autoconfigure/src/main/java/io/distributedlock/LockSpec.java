@@ -309,6 +309,27 @@ public final class LockSpec {
 		return this.options.optional;
 	}
 
+	/**
+	 * Return this specification for a lock that is only left to expire, as the mark of a
+	 * success. Nobody waits for it or uses its fencing token.
+	 * @return an equal specification
+	 * @hidden
+	 */
+	@InternalApi
+	public LockSpec asMark() {
+		return with((options) -> options.mark = true);
+	}
+
+	/**
+	 * Return whether the lock is the mark of a success.
+	 * @return whether this is the result of {@link #asMark()}
+	 * @hidden
+	 */
+	@InternalApi
+	public boolean isMark() {
+		return this.options.mark;
+	}
+
 	private static String checkKey(@Nullable String key) {
 		if (key == null || key.isBlank()) {
 			throw new InvalidLockKeyException("Lock key must not be %s. Pass a key that identifies the protected data."
@@ -799,6 +820,8 @@ public final class LockSpec {
 		private @Nullable String method;
 
 		private boolean optional;
+
+		private boolean mark;
 
 		private static Options named(String name) {
 			Options options = new Options();

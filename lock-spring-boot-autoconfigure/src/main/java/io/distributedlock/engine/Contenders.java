@@ -102,7 +102,8 @@ final class Contenders {
 	 * @param waited how long the waiter that it stands for has waited
 	 */
 	Contender create(QueueKey queueKey, Duration waited) {
-		return new Contender(queueKey, LeaseRequest.withPermits(this.ownerTokens.next(), queueKey.permits()), waited);
+		String owner = LeaseRequest.withPermits(this.ownerTokens.next(), queueKey.permits());
+		return new Contender(queueKey, queueKey.mark() ? LeaseRequest.ofMark(owner) : owner, waited);
 	}
 
 	/**

@@ -20,11 +20,12 @@ import org.jspecify.annotations.Nullable;
  * @param fair whether the queue is fair: the contender stands for the first waiter only,
  * and leases are not passed on
  * @param permits how many may hold the lock at the same time
+ * @param mark whether the lock is a mark whose first time to live is also its last
  * @param number zero, or a unique number for a caller with a queue of its own
  * @param waits whether the caller waits when the lock is busy
  */
 record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew, @Nullable Duration maxHold,
-		@Nullable Duration minHold, boolean fair, int permits, int number, boolean waits) {
+		@Nullable Duration minHold, boolean fair, int permits, boolean mark, int number, boolean waits) {
 
 	/**
 	 * Enough to let readers in by the hundred, and few enough not to delay other locks.
@@ -38,7 +39,8 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 		// A lock that the store keeps after its release cannot be passed on
 		boolean fair = spec.isFair() || spec.minHold() != null;
 		return new QueueKey(spec.key(), spec.formerKeys(), atMost(longest, timeToLive),
-				(renewed != null) ? renewed : settings.renew(), longest, spec.minHold(), fair, spec.permits(), 0, true);
+				(renewed != null) ? renewed : settings.renew(), longest, spec.minHold(), fair, spec.permits(),
+				spec.isMark() && timeToLive.equals(spec.minHold()), 0, true);
 	}
 
 	private static @Nullable Duration longestHold(LockSpec spec, LockSettings settings) {
@@ -101,7 +103,7 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 	 */
 	QueueKey alone(int uniqueNumber) {
 		return new QueueKey(this.key, this.formerKeys, this.ttl, this.renew, this.maxHold, this.minHold, this.fair,
-				this.permits, uniqueNumber, false);
+				this.permits, this.mark, uniqueNumber, false);
 	}
 
 }

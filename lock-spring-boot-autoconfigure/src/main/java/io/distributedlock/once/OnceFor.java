@@ -3,6 +3,7 @@ package io.distributedlock.once;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HexFormat;
+import java.util.regex.Pattern;
 
 import io.distributedlock.Hashes;
 import io.distributedlock.InternalApi;
@@ -16,6 +17,11 @@ import io.distributedlock.LockSpec;
  */
 @InternalApi
 public final class OnceFor {
+
+	/**
+	 * The beginning of a mark's key: the package, the class and the method.
+	 */
+	private static final Pattern MARK = Pattern.compile("once\\.(?:[\\w.-]*\\.)?[A-Z][\\w-]*\\.[\\w-]+::");
 
 	private final String method;
 
@@ -33,7 +39,17 @@ public final class OnceFor {
 	public OnceFor(Class<?> type, String methodName, String lockName, Duration time) {
 		this.method = type.getName() + "." + methodName;
 		this.time = time;
-		this.marks = LockSpec.of("once." + asName(this.method)).withName(lockName + ".once");
+		this.marks = LockSpec.of("once." + asName(this.method)).withName(lockName + ".once").asMark();
+	}
+
+	/**
+	 * Return whether a key has the form of a mark. An application could give such a name
+	 * to a lock, so this may only decide what is shown.
+	 * @param key the whole key of a lock
+	 * @return whether it looks like a mark
+	 */
+	public static boolean looksLikeMark(String key) {
+		return MARK.matcher(key).lookingAt();
 	}
 
 	private static String asName(String method) {

@@ -5,9 +5,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.HintSubscription;
@@ -56,6 +59,8 @@ import org.springframework.util.Assert;
 public final class RedisLockStore implements LockStore {
 
 	private static final LuaScript INSPECT = LuaScript.load("inspect.lua");
+
+	private static final LuaScript MARK = LuaScript.load("mark.lua");
 
 	private static final LuaScript TRANSFER = LuaScript.load("transfer.lua");
 
@@ -149,10 +154,29 @@ public final class RedisLockStore implements LockStore {
 		if (current.guard() != null) {
 			current.guard().verifyConnection(command);
 		}
-		current.batcher().send(command);
+		if (request.isMark()) {
+			sendMark(current, command);
+		}
+		else {
+			current.batcher().send(command);
+		}
 		current.factory().expect(command.reply());
 		current.checks().retryIfDue();
 		return confirmedReply(current, request, command);
+	}
+
+	private static void sendMark(RedisSession current, LockCommand command) {
+		current
+			.run(MARK, ScriptOutputType.MULTI, (List<Object> reply) -> reply, new byte[][] { command.lock() },
+					command.owner(), command.ttl())
+			.whenComplete((reply, failure) -> {
+				if (failure != null) {
+					command.reply().completeExceptionally(Futures.unwrap(failure));
+				}
+				else {
+					command.reply().complete(reply);
+				}
+			});
 	}
 
 	/**
@@ -241,6 +265,9 @@ public final class RedisLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
+		if (request.isMark()) {
+			return CompletableFuture.completedStage(true);
+		}
 		if (request.permits() > 1) {
 			LockCommand command = new LockCommand(Action.KEEP, this.keys, request);
 			session().batcher().send(command);
@@ -287,8 +314,19 @@ public final class RedisLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<LockPage> scan(@Nullable String cursor, int size) {
+		return scan(cursor, size, (key) -> true);
+	}
+
+	/**
+	 * {@inheritDoc}
+	 * @hidden
+	 */
+	@InternalApi
+	@Override
+	public CompletionStage<LockPage> scan(@Nullable String cursor, int size, Predicate<String> wanted) {
 		RedisServers servers = session().connection().connected();
-		return new KeyScan(servers, this.keys, size, (found) -> inspect(found.key(), found.lock(), false)).from(cursor);
+		return new KeyScan(servers, this.keys, size, wanted, (found) -> inspect(found.key(), found.lock(), false))
+			.from(cursor);
 	}
 
 	@Override

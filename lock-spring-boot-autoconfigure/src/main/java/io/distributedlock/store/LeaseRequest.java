@@ -26,6 +26,8 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 
 	private static final int EXCLUSIVE = 1;
 
+	private static final String MARK = "!";
+
 	private static final Pattern SHARED = Pattern.compile("[\\w.-]+@[\\w.-]+/\\d+:[\\w-]+#[^~]*~(\\d{0,9})");
 
 	/**
@@ -108,6 +110,28 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 			return owner;
 		}
 		return owner + "~" + ((permits == Integer.MAX_VALUE) ? "" : permits);
+	}
+
+	/**
+	 * Return the owner ID with which an owner asks for a {@link #isMark() mark}.
+	 * @param owner the ID of the same owner for an exclusive lock
+	 * @return the ID
+	 * @hidden
+	 */
+	@InternalApi
+	public static String ofMark(String owner) {
+		return owner + MARK;
+	}
+
+	/**
+	 * Return whether the owner will only leave the lock to expire, after the time to live
+	 * with which it acquires it. A store may ignore this.
+	 * @return whether the lock needs no fencing token and no {@link LockStore#keep}
+	 * @hidden
+	 */
+	@InternalApi
+	public boolean isMark() {
+		return this.owner.endsWith(MARK);
 	}
 
 	/**

@@ -4,7 +4,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
@@ -159,6 +161,21 @@ public interface LockStore {
 	 */
 	default CompletionStage<LockPage> scan(@Nullable String cursor, int size) {
 		return CompletableFuture.completedStage(new LockPage(List.of(), null));
+	}
+
+	/**
+	 * Return some of the locks that {@link #scan(String, int)} returns. A store can
+	 * override this to save the inspection of the others.
+	 * @param cursor the cursor of the previous page, or null for the first page
+	 * @param size about how many locks to return
+	 * @param wanted selects the locks by their keys, on any thread
+	 * @return the page
+	 * @hidden
+	 */
+	@InternalApi
+	default CompletionStage<LockPage> scan(@Nullable String cursor, int size, Predicate<String> wanted) {
+		return scan(cursor, size).thenApply((page) -> new LockPage(
+				page.locks().stream().filter((state) -> wanted.test(state.key())).toList(), page.cursor()));
 	}
 
 	/**

@@ -2,6 +2,7 @@ package io.distributedlock.actuate.endpoint;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -10,6 +11,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -21,6 +24,7 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.metrics.HotKeys;
 import io.distributedlock.metrics.LockStatistics;
 import io.distributedlock.metrics.LockStatistics.Counter;
+import io.distributedlock.once.OnceFor;
 import io.distributedlock.store.LockPage;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
@@ -96,8 +100,11 @@ public final class LockInspector {
 				wait.waited().toMillis(), wait.remaining().toMillis());
 	}
 
+	/**
+	 * Return a page of locks, without the marks of {@code onceFor}.
+	 */
 	LockDescriptors.Page page(@Nullable String cursor, int size) {
-		LockPage page = scan(cursor, size);
+		LockPage page = scan(cursor, size, (key) -> false);
 		return new LockDescriptors.Page(page.locks().stream().map(LockInspector::describe).toList(), page.cursor());
 	}
 
@@ -105,16 +112,41 @@ public final class LockInspector {
 	 * Return the locks of one page whose keys contain a text.
 	 */
 	LockDescriptors.Page search(String part, @Nullable String cursor, int size) {
-		LockPage page = scan(cursor, size);
+		LockPage page = scan(cursor, size, (key) -> SimilarKeys.contains(key, part));
 		return new LockDescriptors.Page(awaitAll(page.locks()
 			.stream()
 			.filter((state) -> SimilarKeys.contains(state.key(), part))
 			.map((state) -> explain(state, null))), page.cursor());
 	}
 
-	private LockPage scan(@Nullable String cursor, int size) {
+	/**
+	 * Read a page. Marks can outnumber the locks by far, so this reads on while it passes
+	 * marks, until the page is full or its time is over.
+	 * @param wantedMarks selects the marks that belong on the page
+	 */
+	private LockPage scan(@Nullable String cursor, int size, Predicate<String> wantedMarks) {
+		long start = System.nanoTime();
+		List<LockState> locks = new ArrayList<>();
+		AtomicBoolean passedMarks = new AtomicBoolean();
+		Predicate<String> wanted = (key) -> {
+			boolean passed = OnceFor.looksLikeMark(key) && !wantedMarks.test(key);
+			passedMarks.compareAndSet(false, passed);
+			return !passed;
+		};
+		String next = cursor;
+		do {
+			LockPage part = scanOnce(next, size - locks.size(), wanted);
+			locks.addAll(part.locks());
+			next = part.cursor();
+		}
+		while (next != null && locks.size() < size && passedMarks.getAndSet(false)
+				&& System.nanoTime() - start < TIMEOUT.toNanos());
+		return new LockPage(locks, next);
+	}
+
+	private LockPage scanOnce(@Nullable String cursor, int size, Predicate<String> wanted) {
 		try {
-			return await(() -> this.template.get().store().scan(cursor, size));
+			return await(() -> this.template.get().store().scan(cursor, size, wanted));
 		}
 		catch (IllegalArgumentException ex) {
 			throw LocksEndpoint.invalid(String.valueOf(ex.getMessage()));

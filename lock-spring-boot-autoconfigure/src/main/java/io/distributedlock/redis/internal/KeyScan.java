@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -49,6 +50,8 @@ public final class KeyScan {
 
 	private final int size;
 
+	private final Predicate<String> wanted;
+
 	private final Function<Found, CompletionStage<LockState>> inspector;
 
 	private final Map<ByteBuffer, Found> found = new LinkedHashMap<>();
@@ -60,12 +63,15 @@ public final class KeyScan {
 	 * @param nodes where to look
 	 * @param keys the names of the keys
 	 * @param size about how many keys to find
+	 * @param wanted selects locks by their keys, before they are inspected
 	 * @param inspector returns the state of a lock. Locks without a holder are left out
 	 */
-	public KeyScan(Nodes nodes, RedisKeys keys, int size, Function<Found, CompletionStage<LockState>> inspector) {
+	public KeyScan(Nodes nodes, RedisKeys keys, int size, Predicate<String> wanted,
+			Function<Found, CompletionStage<LockState>> inspector) {
 		this.nodes = nodes;
 		this.keys = keys;
 		this.size = size;
+		this.wanted = wanted;
 		this.inspector = inspector;
 	}
 
@@ -110,7 +116,7 @@ public final class KeyScan {
 
 	private void add(byte[] lock, String node) {
 		String key = this.keys.key(lock);
-		if (key != null) {
+		if (key != null && this.wanted.test(key)) {
 			this.found.putIfAbsent(ByteBuffer.wrap(lock), new Found(key, lock, node));
 		}
 	}

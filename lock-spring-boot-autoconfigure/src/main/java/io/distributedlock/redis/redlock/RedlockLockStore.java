@@ -10,8 +10,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.internal.EvictionPolicy;
@@ -242,7 +244,17 @@ public final class RedlockLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<LockPage> scan(@Nullable String cursor, int size) {
-		return new RedlockScan(running()).page(cursor, size);
+		return scan(cursor, size, (key) -> true);
+	}
+
+	/**
+	 * {@inheritDoc}
+	 * @hidden
+	 */
+	@InternalApi
+	@Override
+	public CompletionStage<LockPage> scan(@Nullable String cursor, int size, Predicate<String> wanted) {
+		return new RedlockScan(running()).page(cursor, size, wanted);
 	}
 
 	/**

@@ -3,6 +3,7 @@ package io.distributedlock.redis.redlock;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 
 import io.distributedlock.redis.internal.KeyScan;
 import io.distributedlock.store.LockPage;
@@ -25,8 +26,8 @@ final class RedlockScan implements KeyScan.Nodes {
 		this.quorum = quorum;
 	}
 
-	CompletionStage<LockPage> page(@Nullable String cursor, int size) {
-		return new KeyScan(this, this.quorum.scripts().keys(), size, this::inspect).from(cursor);
+	CompletionStage<LockPage> page(@Nullable String cursor, int size, Predicate<String> wanted) {
+		return new KeyScan(this, this.quorum.scripts().keys(), size, wanted, this::inspect).from(cursor);
 	}
 
 	/**

@@ -1,5 +1,6 @@
 package io.distributedlock.actuate.endpoint;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -51,6 +52,17 @@ class SharedLockInspectionTests {
 		assertThat(lock.holder()).isNotNull();
 		assertThat(lock.others()).hasSize(2).containsOnly(lock.holder());
 		assertThat(this.inspector.instance(10).held()).hasSize(3);
+	}
+
+	@Test
+	void listReadsPastMarksAndASearchFindsThem() {
+		for (int i = 0; i < 5; i++) {
+			this.locks.throttle(LockSpec.of("once.com.example.Orders.pay::order::" + i), Duration.ofHours(1));
+		}
+		assertThat(this.inspector.page(null, 2).locks()).extracting(LockDescriptors.Lock::key)
+			.containsExactly("supplier");
+		assertThat(this.inspector.search("order::4", null, 2).locks()).extracting(LockDescriptors.Lock::key)
+			.containsExactly("once.com.example.Orders.pay::order::4");
 	}
 
 	@Test
