@@ -99,7 +99,7 @@ class LockTransactionConfigurationTests {
 				.isThrownBy(() -> new TransactionTemplate(context.getBean(PlatformTransactionManager.class))
 					.executeWithoutResult((status) -> {
 					}))
-				.withMessageEndingWith("own"));
+				.withMessageEndingWith("own A retry must read its data again."));
 	}
 
 	@Test

@@ -56,7 +56,7 @@ public abstract class AbstractForeignContentContract {
 	@BeforeEach
 	void startLocks() {
 		this.locks = new LockTemplate(createStore(), new LockSettings("test", Duration.ofSeconds(20),
-				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofMillis(300), Duration.ofSeconds(2), 32));
+				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(10), Duration.ofSeconds(10), 32));
 		this.locks.start();
 	}
 

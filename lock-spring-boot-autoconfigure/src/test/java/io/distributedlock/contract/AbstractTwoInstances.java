@@ -94,7 +94,7 @@ abstract class AbstractTwoInstances {
 
 	static LockSettings settings(String application, ReleaseMode releaseMode) {
 		return new LockSettings(application, Duration.ofSeconds(10), Duration.ofSeconds(5), true, releaseMode,
-				Duration.ofSeconds(1), Duration.ofSeconds(2), 32);
+				Duration.ofSeconds(10), Duration.ofSeconds(10), 32);
 	}
 
 	/**

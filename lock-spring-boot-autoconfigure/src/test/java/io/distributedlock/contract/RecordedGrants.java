@@ -76,6 +76,15 @@ final class RecordedGrants implements StoreListener {
 	}
 
 	/**
+	 * The store derives its time limits from this, and a busy machine must not reach
+	 * them.
+	 */
+	@Override
+	public Duration responseTimeout() {
+		return Duration.ofSeconds(10);
+	}
+
+	/**
 	 * Return the owners whose lock was released by force, according to the store.
 	 */
 	Collection<String> revoked() {

@@ -38,6 +38,7 @@ class MasterReplicaContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class SharedStore extends AbstractSharedLockStoreContract {
 
 		@Override

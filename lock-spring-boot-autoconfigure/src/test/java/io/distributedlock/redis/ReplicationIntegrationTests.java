@@ -112,7 +112,6 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void replicaHasEveryHolderOfASharedLock() {
 		LockSpec shared = PATIENT.withMode(LockMode.SHARED);
 		List<LockLease> leases = new ArrayList<>();

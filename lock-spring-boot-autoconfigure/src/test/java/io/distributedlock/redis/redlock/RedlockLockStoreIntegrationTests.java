@@ -56,6 +56,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @ExtendWith(OutputCaptureExtension.class)
 @Timeout(60)
+@Tag("full")
 class RedlockLockStoreIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("42").withTtl(Duration.ofSeconds(10)).withWaitTime(Duration.ZERO);
@@ -157,7 +158,6 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void redlockOfAnotherProgramAndOursExcludeEachOther() {
 		this.nodes.all().forEach((node) -> node.cli("SET", "lock:{42}", "x", "NX", "PX", "1000"));
 		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> this.template.acquire(SPEC))
@@ -189,7 +189,6 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void forgottenScriptsAreSentToTheNodesAgain() {
 		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofSeconds(2)));
 		this.nodes.all().forEach((node) -> node.cli("SCRIPT", "FLUSH"));
@@ -226,7 +225,6 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void tokensRiseAfterTheClockOfAnInstanceWasAheadOnce() {
 		AtomicLong ahead = new AtomicLong();
 		RedlockSettings settings = new RedlockSettings("lock:", Duration.ofMillis(500), Duration.ofSeconds(2),
@@ -297,7 +295,6 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void clockSkewOfTheNodesIsMeasuredAndCausesAWarningIfTooHigh(CapturedOutput output) {
 		WallClock system = WallClock.system();
 		RedlockLockStore late = store(() -> system.micros() - 7_000_000);
@@ -318,7 +315,6 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void storeKnowsTheStatesOfItsNodesAndTheMargin() {
 		assertThat(this.store.quorumMargin()).isEqualTo(1);
 		await().untilAsserted(() -> assertThat(this.store.nodes()).hasSize(3).allSatisfy((node) -> {
@@ -383,7 +379,6 @@ class RedlockLockStoreIntegrationTests {
 	 * from its own question, which is later than the start of the lease.
 	 */
 	@Test
-	@Tag("full")
 	void grantAnswersOnlyTheQuestionAskedBeforeTheLeaseBegan() throws Exception {
 		LeaseRequest request = new LeaseRequest("42", "test@host/1:random#1", Duration.ofSeconds(10));
 		this.nodes.proxy(1).delayReplies(Duration.ofMillis(200));
@@ -444,7 +439,6 @@ class RedlockLockStoreIntegrationTests {
 	 * one second right after it.
 	 */
 	@Test
-	@Tag("full")
 	void restartedNodeWaitsForTheLongestTimeToLiveEvenIfItsUptimeIsRoundedUp() {
 		RedlockLockStore forgetful = this.nodes.proxiedStore(RedlockServers.forgetful(Duration.ofSeconds(2)));
 		LockTemplate other = RedlockServers.template(forgetful);
@@ -477,7 +471,6 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void storeWorksAfterAStartWithoutAnyNode() {
 		this.template.stop();
 		this.nodes.all().forEach(RedisServerProcess::kill);
@@ -490,7 +483,6 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void waiterIsToldEvenIfOneNodeDoesNotPublish() throws Exception {
 		LockTemplate other = RedlockServers.template(this.nodes.store());
 		try {

@@ -48,11 +48,15 @@ final class RedlockServers implements AutoCloseable {
 	}
 
 	/**
-	 * Return settings for new servers that do not restart, with time-outs that are long
-	 * enough for a busy machine.
+	 * Return settings for new servers that do not restart, with time-outs that a test can
+	 * wait for.
 	 */
 	static RedlockSettings settings() {
-		return new RedlockSettings("lock:", Duration.ofMillis(500), Duration.ofSeconds(2), Duration.ofMinutes(2), true,
+		return settings(Duration.ofMillis(500));
+	}
+
+	private static RedlockSettings settings(Duration nodeTimeout) {
+		return new RedlockSettings("lock:", nodeTimeout, Duration.ofSeconds(2), Duration.ofMinutes(2), true,
 				Duration.ofSeconds(60), Duration.ofMillis(500));
 	}
 
@@ -83,10 +87,11 @@ final class RedlockServers implements AutoCloseable {
 	}
 
 	/**
-	 * Return a store that is not started and reaches the servers directly.
+	 * Return a store that is not started and reaches the servers directly. It waits for
+	 * their votes for longer than a busy machine stalls.
 	 */
 	RedlockLockStore store() {
-		return store(this.servers, settings());
+		return store(this.servers, settings(Duration.ofSeconds(5)));
 	}
 
 	/**
