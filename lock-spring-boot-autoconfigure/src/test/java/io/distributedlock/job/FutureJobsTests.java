@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.scheduling.annotation.Scheduled;
-import org.springframework.scheduling.config.TaskManagementConfigUtils;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -34,8 +34,9 @@ class FutureJobsTests {
 	private final GenericApplicationContext context = JobApplication.start((beans) -> {
 		beans.registerBean(LockStore.class, () -> new MemoryLockStore());
 		beans.registerBean(Report.class, () -> this.report);
+		// By its type, because its name depends on the version of Spring
 		beans.addBeanFactoryPostProcessor((factory) -> beans
-			.removeBeanDefinition(TaskManagementConfigUtils.SCHEDULED_ANNOTATION_PROCESSOR_BEAN_NAME));
+			.removeBeanDefinition(factory.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class)[0]));
 	});
 
 	@Test
