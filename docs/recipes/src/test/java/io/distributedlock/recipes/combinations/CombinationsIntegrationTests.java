@@ -19,6 +19,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.io.TempDir;
 
+import org.springframework.core.SpringVersion;
 import org.springframework.jdbc.core.JdbcTemplate;
 
 /**
@@ -71,6 +72,8 @@ class CombinationsIntegrationTests {
 		return Stream.of(Lock.values())
 			.flatMap((lock) -> Stream.of(Call.values())
 				.filter((call) -> call != impossible)
+				// Spring Boot 3.5 has no @Retryable
+				.filter((call) -> call != Call.RETRYABLE || !SpringVersion.getVersion().startsWith("6."))
 				.flatMap((call) -> Stream.of(End.values()).map((end) -> new Cell(++this.lastId, lock, call, end))))
 			.filter(Cell::isPossible)
 			.map((cell) -> DynamicTest.dynamicTest(cell.toString(), () -> new Trial(application, cell).run()));
