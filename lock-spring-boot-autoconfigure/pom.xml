@@ -173,6 +173,19 @@
 
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
+			<!-- Tests get Tomcat unless they ask for Jetty: see JettyOnRequest -->
+			<artifactId>spring-boot-jetty</artifactId>
+			<scope>test</scope>
+			<exclusions>
+				<!-- With Spring Boot 3.5, it would bring an HTTP client that Spring prefers to its usual one -->
+				<exclusion>
+					<groupId>org.eclipse.jetty.ee10.websocket</groupId>
+					<artifactId>*</artifactId>
+				</exclusion>
+			</exclusions>
+		</dependency>
+		<dependency>
+			<groupId>org.springframework.boot</groupId>
 			<artifactId>spring-boot-starter-cache</artifactId>
 			<scope>test</scope>
 		</dependency>
@@ -337,6 +350,18 @@
 	</build>
 
 	<profiles>
+		<profile>
+			<!-- Only Spring Boot 3 has Undertow. .ci/spring-boot activates this for it -->
+			<id>undertow</id>
+			<dependencies>
+				<dependency>
+					<groupId>org.springframework.boot</groupId>
+					<artifactId>spring-boot-starter-undertow</artifactId>
+					<version>${spring-boot.version}</version>
+					<scope>test</scope>
+				</dependency>
+			</dependencies>
+		</profile>
 		<profile>
 			<!-- Changes the code of the engine, of the interceptor and of transactions, and expects the tests to notice each change -->
 			<id>mutation</id>

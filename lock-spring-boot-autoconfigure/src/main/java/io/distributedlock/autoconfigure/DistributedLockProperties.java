@@ -640,8 +640,8 @@ public class DistributedLockProperties {
 		private @Nullable Integer busyStatus;
 
 		/**
-		 * Whether to refuse surplus callers once waiters have crowded the threads of the
-		 * web server for one wait time.
+		 * Whether to refuse surplus waiters while they occupy the threads of a web server
+		 * that is falling behind.
 		 */
 		private boolean threadGuard = true;
 

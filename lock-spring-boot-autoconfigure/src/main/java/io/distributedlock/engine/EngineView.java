@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
@@ -17,6 +18,7 @@ import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.watch.Holding;
 import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.Obstacle;
 import io.distributedlock.watch.Waiting;
 import org.jspecify.annotations.Nullable;
 
@@ -149,8 +151,8 @@ final class EngineView implements LockView {
 	}
 
 	@Override
-	public boolean refuse(Waiting waiting, String reason, boolean urgent) {
-		return this.refusals.refuse((Waiter) waiting, reason, urgent);
+	public @Nullable Obstacle refuse(Waiting waiting, String reason, Set<Obstacle> obstacles, boolean urgent) {
+		return this.refusals.refuse((Waiter) waiting, reason, obstacles, urgent);
 	}
 
 	@Override

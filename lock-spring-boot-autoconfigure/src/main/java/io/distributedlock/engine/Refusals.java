@@ -4,10 +4,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.watch.Obstacle;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +26,8 @@ final class Refusals {
 	 * affected. An outage can be limited to one of several servers.
 	 */
 	private static final long PATIENCE = Duration.ofMillis(100).toNanos();
+
+	private static final Set<Obstacle> ANY_OBSTACLE = Set.of(Obstacle.values());
 
 	private final @Nullable Integer defaultLimit;
 
@@ -55,7 +60,7 @@ final class Refusals {
 				else {
 					refuse(waiter,
 							"its limit of waiters in this instance is reached ('maxWaiters' is %d)".formatted(limit),
-							false);
+							ANY_OBSTACLE, false);
 				}
 			}
 		}
@@ -95,30 +100,33 @@ final class Refusals {
 	 * End a wait now: as unavailable if an outage affects the lock, and otherwise as
 	 * busy. A caller whose lock may be free keeps waiting for the reply of the store.
 	 * @param reason the cause for the message, as a clause
+	 * @param obstacles the wait continues unless its obstacle is one of these
 	 * @param urgent whether, during an outage, the caller may not even wait for a reply
-	 * @return whether this call has ended the wait
+	 * @return the obstacle, or null if this call has not ended the wait
 	 */
-	boolean refuse(Waiter waiter, String reason, boolean urgent) {
+	@Nullable Obstacle refuse(Waiter waiter, String reason, Set<Obstacle> obstacles, boolean urgent) {
 		long now = this.clock.nanoTime();
 		LockStoreException outage = this.health.failure();
 		SeenHolder holder = this.queues.holder(waiter, now);
-		Verdict verdict = this.queues.takeOut(waiter.queueKey(), (queue) -> {
+		Optional<Obstacle> verdict = this.queues.takeOut(waiter.queueKey(), (queue) -> {
 			boolean mayEnter = mayEnter(waiter);
 			boolean unavailable = outage != null && isAffected(queue, waiter, (urgent && mayEnter) ? 0 : PATIENCE, now);
-			if ((mayEnter && !unavailable) || !waiter.claim()) {
-				return Verdict.NOT_REFUSED;
+			Obstacle obstacle = unavailable ? Obstacle.OUTAGE : Obstacle.BUSY_LOCK;
+			if ((mayEnter && !unavailable) || !obstacles.contains(obstacle) || !waiter.claim()) {
+				return Optional.<Obstacle>empty();
 			}
 			queue.remove(waiter);
-			return unavailable ? Verdict.UNAVAILABLE : Verdict.BUSY;
+			return Optional.of(obstacle);
 		});
-		if (verdict == Verdict.BUSY) {
+		Obstacle obstacle = verdict.orElse(null);
+		if (obstacle == Obstacle.BUSY_LOCK) {
 			waiter.refusedBecause(reason);
 			waiter.endBusy(holder);
 		}
-		else if (verdict == Verdict.UNAVAILABLE && outage != null) {
+		else if (obstacle == Obstacle.OUTAGE && outage != null) {
 			waiter.fail(unavailable(waiter, reason, outage));
 		}
-		return verdict != Verdict.NOT_REFUSED;
+		return obstacle;
 	}
 
 	private static boolean isAffected(LocalQueue queue, Waiter waiter, long patience, long now) {
@@ -141,12 +149,6 @@ final class Refusals {
 				null);
 		refusal.setStackTrace(new StackTraceElement[0]);
 		return refusal;
-	}
-
-	private enum Verdict {
-
-		NOT_REFUSED, BUSY, UNAVAILABLE
-
 	}
 
 }

@@ -3,6 +3,7 @@ package io.distributedlock.engine;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -12,6 +13,8 @@ import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import io.distributedlock.LockHolder;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreException;
+import io.distributedlock.watch.Obstacle;
 import io.distributedlock.watch.Waiting;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.MDC;
@@ -372,6 +375,16 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 		}
 		catch (TimeoutException ex) {
 			return false;
+		}
+	}
+
+	@Override
+	public @Nullable Obstacle obstacle() {
+		try {
+			return (getNow(null) != null) ? null : Obstacle.BUSY_LOCK;
+		}
+		catch (CompletionException ex) {
+			return (ex.getCause() instanceof LockStoreException) ? Obstacle.OUTAGE : Obstacle.BUSY_LOCK;
 		}
 	}
 

@@ -1,5 +1,10 @@
 package io.distributedlock.overload;
 
+import java.util.Set;
+
+import io.distributedlock.watch.Obstacle;
+import org.jspecify.annotations.Nullable;
+
 /**
  * A thread of the web server that waits for a lock. Equal objects stand for the same
  * wait.
@@ -19,10 +24,17 @@ interface Caller {
 	long waitTime();
 
 	/**
-	 * End the wait, unless the lock may be free and the reply of the store is still due.
-	 * @param urgent whether, during an outage, the caller may not even wait for a reply
-	 * @return whether this call has ended the wait
+	 * Return whether the caller gets an exception if its lock is busy. Otherwise its work
+	 * may be left undone without anybody noticing.
 	 */
-	boolean refuse(boolean urgent);
+	boolean failsLoudly();
+
+	/**
+	 * End the wait, unless the lock may be free and the reply of the store is still due.
+	 * @param obstacles the wait continues unless its obstacle is one of these
+	 * @param urgent whether, during an outage, the caller may not even wait for a reply
+	 * @return the obstacle, or null if this call has not ended the wait
+	 */
+	@Nullable Obstacle refuse(Set<Obstacle> obstacles, boolean urgent);
 
 }

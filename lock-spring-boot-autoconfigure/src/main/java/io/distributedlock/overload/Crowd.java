@@ -1,59 +1,98 @@
 package io.distributedlock.overload;
 
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.Collections;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
+import io.distributedlock.watch.Obstacle;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The threads of the web server that wait for locks, and the rule that decides which of
- * them are surplus. Times are those of the monotonic clock.
+ * them may be refused. Times are those of the monotonic clock.
  * <p>
- * Waiters crowd the server while they have at least half of its threads. A waiter is
- * subject to the rule only once the crowd has lasted for its own wait time, so a burst or
- * failover that ends within that time affects no caller.
+ * The rule predicts nothing, because a burst or a failover looks like an overload until
+ * it ends. A caller may be refused only after one of these has happened:
+ * <ul>
+ * <li>Callers before it have {@link Timeouts timed out} for the same cause. Either they
+ * were many, or the server's queue is growing.
+ * <li>A request has waited for a thread for longer than the caller's wait time, and the
+ * server's queue is growing. The caller might still get its lock, so this holds only if
+ * it {@link Caller#failsLoudly fails loudly}.
+ * </ul>
+ * Refusals hide whether the queue would still grow, and clients that try again at once
+ * look like an overload. So a growing queue permits only one round of refusals. The next
+ * round begins if the queue grows again, without waiting for a whole wait time.
  * <p>
- * Such waiters then share half of the threads as seats, in the order of their arrival. A
- * waiter gets a seat if more seats are free than its key has taken. So a hot key takes at
- * most half of the seats, which keeps its lock busy and leaves room for other keys.
+ * The callers that may be refused share half of the threads as {@link Seats}, in the
+ * order of their arrival. Only those without a seat are refused.
  */
 final class Crowd {
 
 	/**
-	 * For how long the waiters must be few, or no caller be refused, until the crowd is
-	 * over. Waiters that have arrived together also leave together, for a moment.
+	 * For how long the waiters must be few until the crowd is over. Waiters that have
+	 * arrived together also leave together, for a moment.
 	 */
 	private static final long CALM = Duration.ofSeconds(1).toNanos();
 
 	/**
-	 * A caller that has waited this long is not merely awaiting a reply.
+	 * The server is backed up if a request waits this long for a thread.
 	 */
-	private static final long STUCK = Duration.ofMillis(100).toNanos();
+	private static final long BACKED_UP = Duration.ofMillis(400).toNanos();
 
-	private final int threads;
+	/**
+	 * For how long a round of refusals goes on when the server is no longer backed up.
+	 */
+	private static final long ROUND = Duration.ofSeconds(2).toNanos();
 
-	private final int seats;
+	private final int half;
+
+	private final int manyTimeouts;
 
 	private final Set<Caller> callers = new LinkedHashSet<>();
 
-	private Phase phase = Phase.CALM;
+	private final Timeouts timeouts;
 
-	private long crowdedSince;
+	private final QueueTrend trend = new QueueTrend();
+
+	private Seats seats;
+
+	private boolean reviewed;
+
+	private boolean anyRefused;
 
 	private long lastCrowdedAt;
 
-	private long lastRefusalAt;
+	private long delay;
 
-	private int seated;
+	private boolean fallingBehind;
 
-	private int seatedAtLastRefusal;
+	private long roundEnd;
 
-	Crowd(int threads) {
-		this.threads = threads;
-		this.seats = Math.max(threads / 2, 1);
+	/**
+	 * The longest wait time of the callers that were refused for a busy lock. It returns
+	 * to 0 when none was for that long.
+	 */
+	private long refusedWaitTime;
+
+	private long lastRefusedAsBusyAt;
+
+	/**
+	 * Since when the server has been backed up by a crowd of which nobody was refused.
+	 */
+	private long toleratedSince;
+
+	Crowd(int threads, long now) {
+		this.half = Math.max(threads / 2, 1);
+		this.manyTimeouts = Math.max(threads / 4, 1);
+		this.timeouts = new Timeouts(threads);
+		this.seats = new Seats(this.half);
+		this.roundEnd = now;
 	}
 
 	/**
@@ -62,15 +101,18 @@ final class Crowd {
 	 */
 	synchronized boolean add(Caller caller, long now) {
 		this.callers.add(caller);
-		if (this.callers.size() < this.seats) {
+		seat(caller, now);
+		if (this.callers.size() < this.half) {
 			return false;
 		}
 		this.lastCrowdedAt = now;
-		if (this.phase != Phase.CALM) {
+		if (this.reviewed) {
 			return false;
 		}
-		this.phase = Phase.CROWDED;
-		this.crowdedSince = now;
+		this.reviewed = true;
+		this.anyRefused = false;
+		this.trend.restart(now);
+		this.toleratedSince = now;
 		return true;
 	}
 
@@ -78,86 +120,128 @@ final class Crowd {
 		return this.callers.contains(caller);
 	}
 
-	synchronized void remove(Caller caller) {
+	/**
+	 * Remove a caller whose wait has ended.
+	 * @param obstacle what has kept it from its lock, or null if that was granted
+	 */
+	synchronized void remove(Caller caller, @Nullable Obstacle obstacle, long now) {
 		this.callers.remove(caller);
+		this.seats.remove(caller);
+		if (obstacle != null) {
+			this.timeouts.failed(caller, obstacle, now);
+		}
+		else {
+			this.timeouts.granted(caller, this.callers, now);
+		}
 	}
 
 	/**
-	 * End the crowd if its cause has gone.
-	 * @return whether it lasts
+	 * Take note of the server's queue, and end the crowd if it has dispersed.
+	 * @param delay for how long a request has been waiting for a thread
+	 * @param queued how many requests are waiting
+	 * @param hidden whether more requests may wait where they cannot be counted
+	 * @return whether the crowd lasts
 	 */
-	synchronized boolean review(long now) {
-		if (this.callers.size() >= this.seats) {
+	synchronized boolean review(long now, long delay, int queued, boolean hidden) {
+		this.timeouts.update(now);
+		if (this.callers.size() >= this.half) {
 			this.lastCrowdedAt = now;
 		}
-		if (this.phase == Phase.REFUSING) {
-			// With long wait times, a second without a refusal is no sign of relief
-			surplus(now, true);
-			if (now - this.lastRefusalAt >= CALM && 4 * this.seated <= 3 * this.seatedAtLastRefusal) {
-				this.phase = (this.callers.size() >= this.seats) ? Phase.CROWDED : Phase.CALM;
-				this.crowdedSince = now;
-			}
+		if (delay < BACKED_UP) {
+			this.toleratedSince = now;
 		}
-		else if (now - this.lastCrowdedAt >= CALM) {
-			this.phase = Phase.CALM;
+		long sinceRound = now - this.roundEnd;
+		if (now - this.lastRefusedAsBusyAt >= Math.max(this.refusedWaitTime, ROUND)) {
+			this.refusedWaitTime = 0;
 		}
-		return this.phase != Phase.CALM;
+		this.reviewed = now - this.lastCrowdedAt < CALM || sinceRound < 0 || this.refusedWaitTime > 0;
+		if (sinceRound < 0) {
+			this.trend.restart(now);
+		}
+		// If the growth cannot be seen, the delay alone must do
+		boolean growing = this.trend.add(queued, now) || (hidden
+				&& (this.refusedWaitTime > 0 || this.callers.stream().allMatch((each) -> delay > each.waitTime())));
+		this.delay = delay;
+		this.fallingBehind = this.reviewed && growing && Math.min(delay, sinceRound) >= BACKED_UP;
+		this.seats = new Seats(this.half);
+		this.callers.forEach((caller) -> seat(caller, now));
+		return this.reviewed;
+	}
+
+	private void seat(Caller caller, long now) {
+		if (this.reviewed && !groundsToRefuse(caller, now).isEmpty()) {
+			this.seats.add(caller);
+		}
 	}
 
 	/**
-	 * Return the callers that should be refused.
-	 * @param backedUp whether requests are known to wait for a thread. Without that,
-	 * refusals continue but do not begin
+	 * Return the callers that may be refused and have no seat, the latest first.
 	 */
-	synchronized List<Caller> surplus(long now, boolean backedUp) {
-		if (this.phase == Phase.CALM || (this.phase == Phase.CROWDED && !backedUp)) {
-			return List.of();
-		}
-		List<Caller> surplus = new ArrayList<>();
-		Map<String, Integer> seatsByKey = new HashMap<>();
-		this.seated = 0;
-		for (Caller caller : this.callers) {
-			if (now - this.crowdedSince < caller.waitTime()) {
-				continue;
-			}
-			if (seatsByKey.getOrDefault(caller.key(), 0) < this.seats - this.seated) {
-				seatsByKey.merge(caller.key(), 1, Integer::sum);
-				this.seated++;
-			}
-			else {
-				surplus.add(caller);
-			}
-		}
-		return (this.phase == Phase.REFUSING || this.seated + surplus.size() >= this.seats) ? surplus : List.of();
+	synchronized List<Caller> surplus() {
+		return this.seats.surplus();
 	}
 
 	/**
-	 * Return whether surplus callers arrive so fast that even their wait for a reply
-	 * would use up the threads.
+	 * Return the obstacles for which a caller may be refused.
 	 */
-	synchronized boolean isUrgent(long now) {
-		return 4L * this.callers.size() >= 3L * this.threads
-				&& 2 * this.callers.stream().filter((each) -> now - each.startedAt() >= STUCK).count() >= this.seats;
+	synchronized Set<Obstacle> groundsToRefuse(Caller caller, long now) {
+		boolean inRound = isInRound(now);
+		Set<Obstacle> grounds = EnumSet.noneOf(Obstacle.class);
+		for (Obstacle obstacle : Obstacle.values()) {
+			if ((inRound || this.timeouts.count(obstacle) >= this.manyTimeouts)
+					&& this.timeouts.precede(caller, obstacle)) {
+				grounds.add(obstacle);
+			}
+		}
+		if (inRound && caller.failsLoudly()
+				&& (this.delay > caller.waitTime() || Timeouts.covers(this.refusedWaitTime, caller))) {
+			grounds.add(Obstacle.BUSY_LOCK);
+		}
+		return grounds;
+	}
+
+	private boolean isInRound(long now) {
+		return this.fallingBehind || now - this.roundEnd < 0;
 	}
 
 	/**
 	 * Record that a caller was refused.
 	 * @return whether it is the first one of this crowd
 	 */
-	synchronized boolean refused(long now) {
-		this.lastRefusalAt = now;
-		this.seatedAtLastRefusal = this.seated;
-		if (this.phase != Phase.CROWDED) {
-			return false;
+	synchronized boolean refused(Caller caller, Obstacle obstacle, long now) {
+		this.lastCrowdedAt = now;
+		this.toleratedSince = now;
+		if (isInRound(now) && this.delay >= BACKED_UP) {
+			this.roundEnd = now + ROUND;
 		}
-		this.phase = Phase.REFUSING;
-		return true;
+		if (obstacle == Obstacle.BUSY_LOCK) {
+			this.lastRefusedAsBusyAt = now;
+			this.refusedWaitTime = Math.max(this.refusedWaitTime, caller.waitTime());
+		}
+		boolean first = !this.anyRefused;
+		this.anyRefused = true;
+		return first;
 	}
 
-	private enum Phase {
-
-		CALM, CROWDED, REFUSING
-
+	/**
+	 * Find out whether waiters have backed up the server for a whole wait time, without
+	 * being refused. The next result needs another wait time.
+	 * @return the key for which most of them wait, or null if they have not
+	 */
+	synchronized @Nullable String takeToleratedKey(long now) {
+		long tolerated = now - this.toleratedSince;
+		if (tolerated < CALM) {
+			return null;
+		}
+		Map<String, Integer> byKey = new HashMap<>();
+		this.callers.stream()
+			.filter((each) -> tolerated >= each.waitTime())
+			.forEach((each) -> byKey.merge(each.key(), 1, Integer::sum));
+		if (byKey.values().stream().mapToInt(Integer::intValue).sum() < this.half) {
+			return null;
+		}
+		this.toleratedSince = now;
+		return Collections.max(byKey.entrySet(), Map.Entry.comparingByValue()).getKey();
 	}
 
 }

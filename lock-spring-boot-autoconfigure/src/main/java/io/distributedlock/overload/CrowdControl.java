@@ -1,18 +1,21 @@
 package io.distributedlock.overload;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
 import io.distributedlock.LockException;
 import io.distributedlock.internal.Warnings;
+import io.distributedlock.watch.Obstacle;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses the surplus callers of one web server: on their arrival, and in a review that
- * runs only while there is a {@link Crowd}. The review finds the callers that were
- * already waiting when refusals began, and those whose reply was still due.
+ * Refuses the surplus callers of one web server, one for each request that waits for a
+ * thread. So nobody is refused while the server has a thread to spare. That happens when
+ * a caller arrives, and in a review that runs only while there is a {@link Crowd}.
  */
 final class CrowdControl {
 
@@ -39,7 +42,7 @@ final class CrowdControl {
 	 */
 	CrowdControl(ServerPool pool, LongSupplier clock, Executor later, Runnable counter) {
 		this.threads = new ServerThreads(pool, clock);
-		this.crowd = new Crowd(pool.size());
+		this.crowd = new Crowd(pool.size(), clock.getAsLong());
 		this.clock = clock;
 		this.later = later;
 		this.counter = counter;
@@ -50,7 +53,7 @@ final class CrowdControl {
 	}
 
 	/**
-	 * Let a caller wait, or refuse it.
+	 * Let a caller wait. If a request needs its thread, it may be refused at once.
 	 * @return false if it has entered before. Otherwise {@link #leave} must follow
 	 */
 	boolean enter(Caller caller) {
@@ -61,30 +64,77 @@ final class CrowdControl {
 		if (this.crowd.add(caller, now)) {
 			this.later.execute(this::review);
 		}
-		if (this.crowd.surplus(now, false).contains(caller)) {
-			refuse(caller, now);
-		}
+		freeThreads(1, now);
 		return true;
 	}
 
-	void leave(Caller caller) {
-		this.crowd.remove(caller);
+	/**
+	 * Learn that a wait has ended.
+	 * @param obstacle what has kept the caller from its lock, or null if that was granted
+	 */
+	void leave(Caller caller, @Nullable Obstacle obstacle) {
+		this.crowd.remove(caller, obstacle, this.clock.getAsLong());
 	}
 
 	private void review() {
 		long now = this.clock.getAsLong();
-		if (this.crowd.review(now)) {
-			this.later.execute(this::review);
-			this.crowd.surplus(now, this.threads.isBackedUp()).forEach((caller) -> refuse(caller, now));
+		long delay = this.threads.measureDelay();
+		if (!this.crowd.review(now, delay, this.threads.queued(), this.threads.hidesRequests())) {
+			return;
+		}
+		this.later.execute(this::review);
+		freeThreads(this.threads.size(), now);
+		String key = this.crowd.takeToleratedKey(now);
+		if (key != null) {
+			this.warnings.warn(logger,
+					("Waiters fill the %d threads of the web server, and other requests have waited %d ms for a thread. "
+							+ "Most of them want lock '%s'. They are not refused, because they may still get it. "
+							+ "To keep threads free, set 'maxWaiters' for that lock.")
+						.formatted(this.threads.size(), Duration.ofNanos(delay).toMillis(),
+								LockException.printable(key)),
+					"tolerated");
 		}
 	}
 
-	private void refuse(Caller caller, long now) {
-		if (!caller.refuse(this.crowd.isUrgent(now))) {
+	private void freeThreads(int limit, long now) {
+		List<Caller> surplus = this.crowd.surplus();
+		if (surplus.isEmpty()) {
 			return;
 		}
+		int queued = this.threads.queued();
+		int needed = Math.min(queued, limit);
+		// In an outage, callers can arrive so fast that even their wait for a reply uses
+		// up the threads
+		if (refuse(surplus, needed, false, now) == 0 && 2 * queued >= this.threads.size()) {
+			refuse(surplus, needed, true, now);
+		}
+	}
+
+	/**
+	 * Refuse some callers. Of those with a busy lock, a few are enough: the requests that
+	 * get their threads are refused on arrival, and the older waiters keep their places.
+	 * @return how many were refused
+	 */
+	private int refuse(List<Caller> surplus, int needed, boolean urgent, long now) {
+		int refused = 0;
+		int busy = 0;
+		for (Caller each : surplus) {
+			if (refused >= needed || busy > this.threads.size() / 20) {
+				break;
+			}
+			Obstacle obstacle = each.refuse(this.crowd.groundsToRefuse(each, now), urgent);
+			if (obstacle != null) {
+				refused++;
+				busy += (obstacle == Obstacle.BUSY_LOCK) ? 1 : 0;
+				report(each, obstacle, now);
+			}
+		}
+		return refused;
+	}
+
+	private void report(Caller caller, Obstacle obstacle, long now) {
 		this.counter.run();
-		if (this.crowd.refused(now)) {
+		if (this.crowd.refused(caller, obstacle, now)) {
 			this.warnings.warn(logger,
 					("Waiters crowd the %d threads of the web server, so surplus callers are refused until that is over. "
 							+ "The first one wanted lock '%s'. Look for a hot key or an outage of the store. "

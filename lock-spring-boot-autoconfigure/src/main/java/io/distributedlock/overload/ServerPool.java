@@ -1,8 +1,13 @@
 package io.distributedlock.overload;
 
 import java.lang.reflect.Method;
+import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.function.IntSupplier;
 
 import org.jspecify.annotations.Nullable;
 
@@ -18,15 +23,21 @@ import org.springframework.util.ReflectionUtils;
  *
  * @param executor runs the requests
  * @param size the highest number of threads
+ * @param queued counts the tasks for which there is no thread
+ * @param countable up to how many requests the pool knows of all of them
+ * @param passes how often a request on a new connection passes through the queue. Jetty
+ * also opens the connection on a thread of the pool
  */
-record ServerPool(Executor executor, int size) {
+record ServerPool(Executor executor, int size, IntSupplier queued, int countable, int passes) {
+
+	private static final String TOMCAT = "getTomcat.getConnector.getProtocolHandler.";
 
 	/**
 	 * The getters that lead from the web server to its pool, in Tomcat, Jetty and
 	 * Undertow.
 	 */
-	private static final List<String> POOLS = List.of("getTomcat.getConnector.getProtocolHandler.getExecutor",
-			"getServer.getThreadPool", "getUndertow.getWorker");
+	private static final List<String> POOLS = List.of(TOMCAT + "getExecutor", "getServer.getThreadPool",
+			"getUndertow.getWorker");
 
 	private static final List<String> SIZES = List.of("getMaximumPoolSize", "getMaxThreads",
 			"getMXBean.getMaxWorkerPoolSize");
@@ -35,10 +46,61 @@ record ServerPool(Executor executor, int size) {
 	 * Find the pool of an application.
 	 * @param context the application context
 	 * @return the pool, or null if there is no embedded server with a bounded pool
+	 * @throws IllegalStateException if the pool does not tell the length of its queue
 	 */
 	static @Nullable ServerPool of(Object context) {
-		return (find(call(context, "getWebServer"), POOLS) instanceof Executor executor
-				&& find(executor, SIZES) instanceof Integer size && size > 0) ? new ServerPool(executor, size) : null;
+		Object server = call(context, "getWebServer");
+		if (!(find(server, POOLS) instanceof Executor executor && find(executor, SIZES) instanceof Integer size
+				&& size > 0)) {
+			return null;
+		}
+		int passes = (call(server, "getServer") != null) ? 2 : 1;
+		Semaphore permits = permits(executor);
+		if (permits != null) {
+			// Jetty's selector needs a permit, too, so requests wait for it unnoticed
+			return new ServerPool(executor, size, permits::getQueueLength, 0, passes);
+		}
+		// Tomcat accepts no connections beyond its limit, of which a few are idle
+		int countable = (find(server, List.of(TOMCAT + "getMaxConnections")) instanceof Integer limit && limit > 0)
+				? limit - limit / 20 : Integer.MAX_VALUE;
+		return new ServerPool(executor, size, queue(executor, size), countable, passes);
+	}
+
+	/**
+	 * Return the semaphore with which Jetty limits its virtual threads, or null.
+	 */
+	private static @Nullable Semaphore permits(Executor pool) {
+		if (call(pool, "getBeans") instanceof Collection<?> parts) {
+			for (Object part : parts) {
+				if (part instanceof Semaphore permits) {
+					return permits;
+				}
+			}
+		}
+		return null;
+	}
+
+	private static IntSupplier queue(Executor pool, int size) {
+		// Tomcat's queue also has the tasks that an idle thread is about to take
+		IntSupplier unfinished = counter(pool, "getSubmittedCount");
+		if (unfinished != null) {
+			return () -> unfinished.getAsInt() - size;
+		}
+		IntSupplier queue = counter(pool, "getQueueSize");
+		queue = (queue != null) ? queue : counter(call(pool, "getMXBean"), "getWorkerQueueSize");
+		if (queue != null) {
+			return queue;
+		}
+		if (pool instanceof ThreadPoolExecutor custom) {
+			return () -> custom.getQueue().size();
+		}
+		throw new IllegalStateException("%s does not tell the length of its queue".formatted(pool.getClass()));
+	}
+
+	private static @Nullable IntSupplier counter(@Nullable Object target, String name) {
+		Method getter = (target != null) ? getter(target, name) : null;
+		return (getter != null) ? () -> (Integer) Objects.requireNonNull(ReflectionUtils.invokeMethod(getter, target))
+				: null;
 	}
 
 	private static @Nullable Object find(@Nullable Object start, List<String> paths) {
@@ -54,13 +116,14 @@ record ServerPool(Executor executor, int size) {
 		return null;
 	}
 
-	private static @Nullable Object call(@Nullable Object target, String getter) {
-		if (target == null) {
-			return null;
-		}
-		Method method = ClassUtils.getMethodIfAvailable(target.getClass(), getter, new Class<?>[0]);
-		return (method != null) ? ReflectionUtils
-			.invokeMethod(ClassUtils.getPubliclyAccessibleMethodIfPossible(method, target.getClass()), target) : null;
+	private static @Nullable Object call(@Nullable Object target, String name) {
+		Method getter = (target != null) ? getter(target, name) : null;
+		return (getter != null) ? ReflectionUtils.invokeMethod(getter, target) : null;
+	}
+
+	private static @Nullable Method getter(Object target, String name) {
+		Method method = ClassUtils.getMethodIfAvailable(target.getClass(), name, new Class<?>[0]);
+		return (method != null) ? ClassUtils.getPubliclyAccessibleMethodIfPossible(method, target.getClass()) : null;
 	}
 
 }

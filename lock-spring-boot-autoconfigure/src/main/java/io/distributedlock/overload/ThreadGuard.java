@@ -1,21 +1,27 @@
 package io.distributedlock.overload;
 
+import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.LockFailureHandler;
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockedSection;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.Obstacle;
 import io.distributedlock.watch.WaitWatcher;
 import io.distributedlock.watch.Waiting;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.context.ApplicationContext;
 
 /**
- * Refuses surplus callers once waiters have crowded the threads of the web server for one
- * wait time. {@link Crowd} has the rule. One guard serves all locks of an application, as
+ * Refuses surplus callers while waiters occupy the threads of a web server that is falling
+ * behind. {@link Crowd} has the rule. One guard serves all locks of an application, as
  * they share the threads.
  *
  * @since 0.1.0
@@ -33,11 +39,18 @@ public final class ThreadGuard {
 	private volatile @Nullable CrowdControl control;
 
 	/**
+	 * Whether a handler may answer in place of an annotated method whose lock is busy.
+	 */
+	private volatile boolean failureHandler;
+
+	/**
 	 * Protect the web server of an application, instead of any earlier one.
 	 * @param context the application context, whose server has started
 	 * @return false if there is no embedded server with a bounded pool
 	 */
 	public boolean protect(ApplicationContext context) {
+		this.failureHandler = BeanFactoryUtils.beanNamesForTypeIncludingAncestors(context, LockFailureHandler.class, true,
+				false).length > 0;
 		try {
 			ServerPool pool = ServerPool.of(context);
 			this.control = (pool != null)
@@ -62,18 +75,30 @@ public final class ThreadGuard {
 
 			@Override
 			public long look(Waiting waiting) {
-				admit(new WaitingRequest(waiting, view));
+				admit(waiting, view);
 				return NEVER;
 			}
 
 		};
 	}
 
-	private void admit(WaitingRequest request) {
+	private void admit(Waiting waiting, LockView view) {
 		CrowdControl current = this.control;
-		if (current != null && current.appliesTo(Thread.currentThread()) && current.enter(request)) {
-			request.waiting().whenEnded(() -> current.leave(request));
+		if (current == null || !current.appliesTo(Thread.currentThread())) {
+			return;
 		}
+		WaitingRequest request = new WaitingRequest(waiting, view, failsLoudly(waiting));
+		if (current.enter(request)) {
+			waiting.whenEnded(() -> current.leave(request, waiting.obstacle()));
+		}
+	}
+
+	private boolean failsLoudly(Waiting waiting) {
+		LockedSection section = LockedSection.current();
+		boolean handled = this.failureHandler && section != null && section.invocation() != null;
+		// Lock.lock() would only try again
+		boolean endless = LockSpec.MAX_DURATION.equals(waiting.spec().waitTime());
+		return !waiting.spec().isOptional() && !handled && !endless;
 	}
 
 	/**
@@ -84,7 +109,7 @@ public final class ThreadGuard {
 		return this.refusals.sum();
 	}
 
-	private record WaitingRequest(Waiting waiting, LockView view) implements Caller {
+	private record WaitingRequest(Waiting waiting, LockView view, boolean failsLoudly) implements Caller {
 
 		@Override
 		public String key() {
@@ -102,8 +127,8 @@ public final class ThreadGuard {
 		}
 
 		@Override
-		public boolean refuse(boolean urgent) {
-			return this.view.refuse(this.waiting, REASON, urgent);
+		public @Nullable Obstacle refuse(Set<Obstacle> obstacles, boolean urgent) {
+			return this.view.refuse(this.waiting, REASON, obstacles, urgent);
 		}
 
 	}

@@ -2,6 +2,7 @@ package io.distributedlock.watch;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.stream.Stream;
@@ -121,10 +122,11 @@ public interface LockView {
 	 * this.
 	 * @param waiting the wait, which has queued up
 	 * @param reason the cause for the message, as a clause
+	 * @param obstacles the wait continues unless its obstacle is one of these
 	 * @param urgent whether, during an outage, the caller may not even wait for a reply
-	 * @return whether this call has ended the wait
+	 * @return the obstacle, or null if this call has not ended the wait
 	 */
-	boolean refuse(Waiting waiting, String reason, boolean urgent);
+	@Nullable Obstacle refuse(Waiting waiting, String reason, Set<Obstacle> obstacles, boolean urgent);
 
 	/**
 	 * End a wait with an exception. Any thread may do so.

@@ -71,6 +71,12 @@ public interface Waiting {
 	boolean hasEnded();
 
 	/**
+	 * Return why the caller got no lock. Only for an action of {@link #whenEnded}.
+	 * @return the obstacle, or null if the lock was granted
+	 */
+	@Nullable Obstacle obstacle();
+
+	/**
 	 * Run an action when the wait has ended in any way, on the thread that ends it.
 	 * @param action the action, which must not block
 	 */

@@ -1,14 +1,9 @@
 package io.distributedlock.overload;
 
-import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.Queue;
-import java.util.function.IntFunction;
+import java.util.Random;
 
+import io.distributedlock.overload.SimulatedServer.Call;
+import io.distributedlock.overload.SimulatedServer.Counts;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -22,271 +17,290 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for {@link CrowdControl} in a simulated web server with 200 threads, whose clock
- * advances in steps of 10 ms. All times are milliseconds.
+ * Tests for {@link CrowdControl} in a {@link SimulatedServer}, which also checks each
+ * refusal. All times are milliseconds.
  */
 @ExtendWith(OutputCaptureExtension.class)
 class CrowdControlTests {
 
-	private static final int STEP = 10;
+	private static final int WAIT = 5_000;
 
-	private static final int THREADS = 200;
+	/**
+	 * The time within which a probe gets a thread in a server that has recovered.
+	 */
+	private static final int PROMPT = 1_000;
 
-	private final Queue<Runnable> backlog = new ArrayDeque<>();
+	private static final Call ORDERS = new Call("order", 1_000_000, 5, WAIT, false);
 
-	private final Queue<Runnable> reviews = new ArrayDeque<>();
+	@Test
+	void loadsThatAreServedWithoutTheGuardAreServedWithIt() {
+		assertServedAlike(0, 30);
+	}
 
-	private final List<Request> waiting = new ArrayList<>();
+	@Test
+	@Tag("full")
+	void manyLoadsThatAreServedWithoutTheGuardAreServedWithIt() {
+		assertServedAlike(30, Integer.getInteger("guard.seeds", 200));
+	}
 
-	private final Map<String, Long> heldUntil = new HashMap<>();
+	private static void assertServedAlike(int firstSeed, int seeds) {
+		int backedUp = 0;
+		int refusing = 0;
+		for (int seed = firstSeed; seed < firstSeed + seeds; seed++) {
+			int waitTime = 1_000 * (1 + seed % 5);
+			Counts without = randomLoad(seed, waitTime, false);
+			Counts with = randomLoad(seed, waitTime, true);
+			if (without.timedOut == 0 && without.longestWaitForThread <= waitTime) {
+				assertThat(with.refused).as("refusals with seed %d", seed).isZero();
+				assertThat(with.granted).as("grants with seed %d", seed).isEqualTo(without.granted);
+				backedUp += (without.longestWaitForThread >= 400) ? 1 : 0;
+			}
+			refusing += (with.refused > 0) ? 1 : 0;
+		}
+		assertThat(backedUp).as("served loads that have backed up the server").isGreaterThan(seeds / 6);
+		assertThat(refusing).as("loads of which the guard has refused a part").isGreaterThan(seeds / 20);
+	}
 
-	private long now;
+	/**
+	 * Run a load near the limits of its locks and threads.
+	 */
+	private static Counts randomLoad(int seed, int waitTime, boolean guarded) {
+		Random random = new Random(seed * 0x9E3779B97F4A7C15L);
+		int threads = new int[] { 8, 20, 40, 40, 200 }[random.nextInt(5)];
+		long end = 6L * waitTime;
+		SimulatedServer server = new SimulatedServer(threads, guarded, seed);
+		int keys = Math.min(new int[] { 1, 1, 2, 5, 20 }[random.nextInt(5)], threads / 4);
+		// With all threads on one key, a caller waits for a part of its wait time
+		int work = Math.max((int) (random.nextDouble(0.2, 1.1) * waitTime * Math.sqrt(keys) / threads), 4);
+		Call call = new Call("stock", keys, work, waitTime, random.nextInt(3) > 0);
+		int perWaitTime = (int) (call.capacity() * waitTime / 1000);
+		int kind = random.nextInt(4);
+		if (kind != 0) {
+			server.openLoop(0, end, call.capacity() * ((kind == 1) ? random.nextDouble(0.7, 1.3) : 0.3), call);
+		}
+		if (kind % 2 == 0) {
+			server.closedLoop(0, end, threads / 2 + random.nextInt(threads / 2 + perWaitTime),
+					random.nextBoolean() ? 50 : waitTime / 2, call);
+		}
+		if (kind == 3 || random.nextInt(4) == 0) {
+			long from = random.nextLong(end / 2);
+			int calls = threads + random.nextInt(perWaitTime + 1);
+			int length = random.nextBoolean() ? 50 : 1 + random.nextInt(2 * waitTime);
+			server.openLoop(from, from + length, calls * 1000.0 / length, call);
+		}
+		if (random.nextInt(3) == 0) {
+			long from = random.nextLong(end / 2);
+			server.outage(from, from + (long) (random.nextDouble(0.1, 1.2) * waitTime));
+			server.openLoop(0, end, random.nextDouble(0.1, 1.5) * threads * 1000 / waitTime,
+					new Call("order", 1_000_000, 5, waitTime, random.nextBoolean()));
+		}
+		if (random.nextBoolean()) {
+			server.openLoop(0, end, random.nextDouble(0.05, 0.6) * threads * 5, new Call("page", 0, 200, 0, true));
+		}
+		return server.runUntil(3 * end);
+	}
 
-	private int work = 20;
-
-	private long waitTime = 5_000;
-
-	private boolean outage;
-
-	private boolean retry;
-
-	private int granted;
-
-	private int refused;
-
-	private int timedOut;
-
-	private long slowestProbe;
-
-	private final CrowdControl control = new CrowdControl(new ServerPool(this.backlog::add, THREADS),
-			() -> nanos(this.now), this.reviews::add, () -> this.refused++);
-
+	/**
+	 * With 300 clients, a request waits 13 s for its thread.
+	 */
 	@ParameterizedTest
-	@CsvSource({ "1,100,20", "1,80,50", "1,1000,10", "20,400,100" })
-	void hotKeysLeaveThreadsFreeAndKeepTheirLocksBusy(int keys, int rate, int work, CapturedOutput output) {
-		this.work = work;
-		run(8_000, rate, (i) -> "hot" + i % keys);
-		forget();
-		run(5_000, rate, (i) -> "hot" + i % keys);
-		assertThat(this.slowestProbe).isLessThanOrEqualTo(STEP);
-		assertThat(this.granted).isGreaterThanOrEqualTo(keys * 5_000 / work * 9 / 10);
-		assertThat(output).containsOnlyOnce("Waiters crowd the 200 threads");
-	}
-
-	@ParameterizedTest
-	@ValueSource(ints = { 60, 2500 })
-	void outageLeavesThreadsFree(int rate) {
-		this.outage = true;
-		run(9_000, rate, (i) -> "order" + i);
-		forget();
-		run(2_000, rate, (i) -> "order" + i);
-		assertThat(this.slowestProbe).isLessThan(200);
-		assertThat(this.refused).isPositive();
+	@CsvSource({ "60,true", "60,false", "300,true" })
+	void stableQueueIsServedWithAWarning(int clients, boolean loud, CapturedOutput output) {
+		Counts counts = server(40).closedLoop(0, 60_000, clients, 20, new Call("stock", 2, 100, WAIT, loud))
+			.runUntil(60_000);
+		assertThat(counts.refused + counts.timedOut).isZero();
+		assertThat(output).containsOnlyOnce("Waiters fill the 40 threads").contains("lock 'stock", "'maxWaiters'");
 	}
 
 	@Test
-	void callersThatArriveAndGiveUpTogetherRemainOneCrowd() {
-		this.outage = true;
-		this.retry = true;
-		burst(400, (i) -> "order" + i);
-		idle(6_000);
-		forget();
-		idle(2_000);
-		assertThat(this.slowestProbe).isLessThan(1_000);
-		assertThat(this.refused).isPositive();
+	void shrinkingQueueIsServed() {
+		Call call = hot(100, true);
+		Counts counts = server(40).burst(0, 400, call).openLoop(0, 60_000, 5, call).runUntil(100_000);
+		assertThat(counts.longestWaitForThread).isGreaterThan(5 * WAIT);
+		assertThat(counts.refused + counts.timedOut).isZero();
 	}
 
 	@Test
-	void otherKeysMayStillWaitBesideAHotKey() {
-		run(8_000, 100, (i) -> "hot");
-		forget();
-		burst(20, (i) -> "other");
-		idle(STEP);
-		assertThat(this.refused).isZero();
-		assertThat(this.waiting).filteredOn((request) -> request.key().equals("other")).hasSize(19);
+	void failoverUnderLoadIsWaitedOut() {
+		Counts counts = server(40).openLoop(0, 20_000, 40, new Call("stock", 2, 40, WAIT, true))
+			.outage(1_000, 5_000)
+			.runUntil(40_000);
+		assertThat(counts.longestWaitForThread).isGreaterThan(2_000);
+		assertThat(counts.refused + counts.timedOut).isZero();
 	}
 
 	@Test
-	void burstThatTheLockCanServeInTheWaitTimeIsServed() {
-		burst(249, (i) -> "hot");
-		idle(6_000);
-		assertThat(this.slowestProbe).isGreaterThan(500);
-		assertThat(this.granted).isEqualTo(249);
+	void callersThatWouldSkipAreNotRefusedWhileTheyGetTheirLock(CapturedOutput output) {
+		Counts counts = server(40).openLoop(0, 30_000, 25, hot(100, false)).runUntil(30_000);
+		assertThat(counts.longestWaitForThread).isGreaterThan(2 * WAIT);
+		assertThat(counts.refused).isZero();
+		assertThat(output).contains("'maxWaiters'");
 	}
 
 	@Test
-	void failoverIsWaitedOut() {
-		this.outage = true;
-		run(4_900, 500, (i) -> "order" + i);
-		this.outage = false;
-		idle(2_000);
-		assertThat(this.granted).isEqualTo(2_450);
-	}
-
-	@ParameterizedTest
-	@ValueSource(ints = { 190, 210 })
-	void steadyWaitersThatHardlyDelayOtherRequestsAreServed(int clients) {
-		this.retry = true;
-		burst(clients, (i) -> "hot");
-		idle(12_000);
-		assertThat(this.refused + this.timedOut).isZero();
-	}
-
-	@Test
-	void shortWaitIsNotBlamedForABurstOfLongOnes() {
-		this.waitTime = 30_000;
-		burst(500, (i) -> "hot");
-		this.waitTime = 1_000;
-		burst(10, (i) -> "other");
-		idle(11_000);
-		assertThat(this.granted).isEqualTo(510);
+	void importIsNotBlamedForTheTimeoutsOfOthers() {
+		SimulatedServer server = server(40).closedLoop(0, 30_000, 60, 5, hot(50, false))
+			.openLoop(0, 30_000, 20, new Call("hot", 1, 50, 100, true))
+			.burst(0, 1, new Call("report", 1, 60_000, WAIT, true))
+			.openLoop(0, 30_000, 0.5, new Call("report", 1, 10, WAIT, true));
+		Counts counts = server.runUntil(30_000);
+		assertThat(counts.timedOut).isGreaterThan(100);
+		assertThat(counts.refused).isZero();
 	}
 
 	@ParameterizedTest
 	@ValueSource(booleans = { true, false })
-	void burstIsServedTwoSecondsAfterTheCauseHasGone(boolean outage) {
-		this.outage = outage;
-		run(9_000, 100, (i) -> "hot");
-		assertThat(this.refused).isPositive();
-		this.outage = false;
-		idle(2_000);
-		forget();
-		burst(240, (i) -> "hot");
-		idle(7_000);
-		assertThat(this.refused + this.timedOut).isZero();
-		assertThat(this.reviews).isEmpty();
+	void importIsSkippedOnlyUntilTheCauseOfTheTimeoutsHasGone(boolean outage) {
+		SimulatedServer server = server(40).closedLoop(100, 30_000, 60, 20, hot(20, false));
+		if (outage) {
+			server.outage(0, 7_000);
+		}
+		else {
+			server.burst(0, 1, hot(7_000, true));
+		}
+		assertThat(server.runUntil(7_050).refused).isPositive();
+		Counts after = server.runUntil(30_000);
+		assertThat(after.refused + after.timedOut).isZero();
+	}
+
+	/**
+	 * With 200 threads and 20 ms of work, no caller times out.
+	 */
+	@ParameterizedTest
+	@Tag("full")
+	@CsvSource({ "200,1,80,50,true,10000", "200,1,80,50,false,10000", "200,1,100,20,true,15500",
+			"200,1,500,20,true,7000", "40,1,25,100,true,13000", "200,10,400,100,true,9000" })
+	void hotKeysLeaveThreadsFreeAndKeepTheirLocksBusy(int threads, int keys, int rate, int work, boolean loud,
+			int recovery, CapturedOutput output) {
+		Call call = new Call("hot", keys, work, WAIT, loud);
+		SimulatedServer server = server(threads).openLoop(0, recovery + 15_000, rate, call);
+		server.runUntil(recovery);
+		assertRecovered(server.runUntil(recovery + 15_000), 15 * call.capacity());
+		assertThat(output).containsOnlyOnce("Waiters crowd the %d threads".formatted(threads));
+	}
+
+	/**
+	 * The clock starts when the server is full. Unless callers time out, the guard must
+	 * wait until a request has queued for a whole wait time, which takes
+	 * {@code load / (load - 1)} wait times. Slow pages compete for the freed threads, so
+	 * probes take longer than with waiters alone.
+	 */
+	@Test
+	@Tag("full")
+	void anyOverloadEndsWithinAboutTwoWaitTimes() {
+		for (int seed = 0; seed < 20; seed++) {
+			Random random = new Random(seed * 0x9E3779B97F4A7C15L);
+			int threads = random.nextBoolean() ? 40 : 200;
+			int keys = 1 + random.nextInt(3);
+			int work = (int) (random.nextDouble(0.5, 4) * WAIT * keys / threads);
+			boolean timeouts = work * threads > 2.5 * WAIT * keys;
+			Call call = new Call("hot", keys, work, WAIT, !timeouts || random.nextBoolean());
+			double rate = Math.max(call.capacity(), threads * 1000.0 / WAIT) * random.nextDouble(2.5, 8);
+			long recovery = (long) (1000 * threads / (rate - call.capacity())) + 5 * WAIT / 2;
+			SimulatedServer server = new SimulatedServer(threads, true, seed).openLoop(0, recovery + 30_000, rate, call)
+				.openLoop(0, recovery + 30_000, random.nextDouble(0.01, 0.3) * threads * 5,
+						new Call("page", 0, 200, 0, true));
+			server.runUntil(recovery);
+			Counts counts = server.runUntil(recovery + 30_000);
+			assertThat(counts.longestWaitForThread).as("delay with seed %d", seed).isLessThan(2 * PROMPT);
+			assertThat((double) counts.granted).as("grants with seed %d", seed).isGreaterThan(27 * call.capacity());
+		}
+	}
+
+	@Test
+	@Tag("full")
+	void overloadIsNoticedIfTheServerAcceptsNoMoreConnections() {
+		Call call = hot(5, true);
+		SimulatedServer server = server(200).openLoop(0, 15_000, 4_000, call);
+		assertThat(server.runUntil(11_000).longestWaitForThread).isGreaterThan(WAIT);
+		assertRecovered(server.runUntil(15_000), 4 * call.capacity());
+	}
+
+	@Test
+	@Tag("full")
+	void clientsThatTimeOutAndTryAgainLeaveThreadsFree() {
+		Call call = hot(250, true);
+		SimulatedServer server = server(40).closedLoop(0, 30_000, 100, 100, call);
+		server.runUntil(2 * WAIT);
+		assertRecovered(server.runUntil(30_000), 20 * call.capacity());
+	}
+
+	private static void assertRecovered(Counts counts, double capacity) {
+		assertThat(counts.longestWaitForThread).isLessThanOrEqualTo(PROMPT);
+		assertThat((double) counts.granted).isGreaterThanOrEqualTo(0.9 * capacity);
+	}
+
+	@ParameterizedTest
+	@Tag("full")
+	@ValueSource(ints = { 60, 1000 })
+	void outageLeavesThreadsFree(int rate) {
+		SimulatedServer server = server(200).openLoop(0, 18_000, rate, ORDERS).outage(0, 18_000);
+		server.runUntil(7_000);
+		assertThat(server.runUntil(17_999).longestWaitForThread).isLessThanOrEqualTo(PROMPT);
+	}
+
+	@Test
+	void callersThatArriveAndGiveUpTogetherRemainOneCrowd() {
+		SimulatedServer server = server(40).closedLoop(0, 20_000, 80, 200, ORDERS).outage(0, 20_000);
+		server.runUntil(6_000);
+		assertThat(server.runUntil(19_999).longestWaitForThread).isLessThanOrEqualTo(200);
+	}
+
+	@Test
+	void otherKeysMayStillWaitBesideAHotKey() {
+		SimulatedServer server = server(200).openLoop(0, 12_000, 80, hot(50, true))
+			.burst(10_001, 20, new Call("other", 1, 50, WAIT, true));
+		server.runUntil(10_000);
+		assertThat(server.runUntil(12_000).granted).isEqualTo(40 + 20);
+	}
+
+	/**
+	 * The workers try again at once, so refusals make them look like the spike.
+	 */
+	@ParameterizedTest
+	@CsvSource({ "16,0", "38,3000", "60,3000" })
+	void refusalsEndAfterASpike(int workers, int afterwards) {
+		Call call = hot(50, true);
+		SimulatedServer server = server(40).closedLoop(0, 40_000, workers, 20, call).openLoop(0, 12_000, 100, call);
+		assertThat(server.runUntil(12_500 + afterwards).refused).isPositive();
+		Counts after = server.runUntil(40_000);
+		assertThat(after.refused + after.timedOut).isZero();
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	void burstIsServedSoonAfterTheCauseHasGone(boolean outage) {
+		Call call = hot(20, true);
+		SimulatedServer server = server(200).openLoop(0, 9_000, 300, call).outage(0, outage ? 9_000 : 0);
+		assertThat(server.runUntil(14_000).refused).isPositive();
+		Counts after = server.burst(14_000, 240, call).runUntil(30_050);
+		assertThat(after.granted).isEqualTo(240);
+		assertThat(server.isAtRest()).isTrue();
+	}
+
+	@Test
+	void shortWaitIsNotBlamedForABurstOfLongOnes() {
+		Counts counts = server(200).burst(0, 500, new Call("hot", 1, 20, 30_000, true))
+			.burst(0, 10, new Call("other", 1, 20, 1_000, true))
+			.runUntil(11_000);
+		assertThat(counts.granted).isEqualTo(510);
 	}
 
 	@Test
 	@Tag("full")
 	void refusalsContinueIfCallersAreRareAndWaitLong() {
-		this.outage = true;
-		this.waitTime = 600_000;
-		for (int i = 0; i < 700; i++) {
-			if (i == 450) {
-				forget();
-			}
-			burst(1, (any) -> "hot");
-			idle(2_000);
-		}
-		assertThat(this.slowestProbe).isLessThanOrEqualTo(STEP);
+		SimulatedServer server = server(200).openLoop(0, 1_400_000, 0.5, new Call("hot", 1, 20, 600_000, true))
+			.outage(0, 1_400_000);
+		server.runUntil(900_000);
+		assertThat(server.runUntil(1_399_000).longestWaitForThread).isLessThanOrEqualTo(200);
 	}
 
-	private void forget() {
-		this.granted = 0;
-		this.refused = 0;
-		this.timedOut = 0;
-		this.slowestProbe = 0;
+	private static SimulatedServer server(int threads) {
+		return new SimulatedServer(threads, true, 1);
 	}
 
-	private void burst(int requests, IntFunction<String> key) {
-		for (int i = 0; i < requests; i++) {
-			this.backlog.add(new Request(key.apply(i), this.waitTime));
-		}
-	}
-
-	private void idle(int time) {
-		run(time, 0, String::valueOf);
-	}
-
-	private void run(int time, int rate, IntFunction<String> key) {
-		int sent = 0;
-		for (int elapsed = STEP; elapsed <= time; elapsed += STEP) {
-			while (sent < elapsed * rate / 1000) {
-				this.backlog.add(new Request(key.apply(sent++), this.waitTime));
-			}
-			step();
-		}
-	}
-
-	private void step() {
-		this.now += STEP;
-		this.heldUntil.values().removeIf((end) -> end <= this.now);
-		if (!this.outage || this.now % 100 == 0) {
-			List.copyOf(this.waiting).forEach(Request::advance);
-		}
-		if (this.now % 100 == 0) {
-			long sentAt = this.now;
-			this.backlog.add(() -> this.slowestProbe = Math.max(this.slowestProbe, this.now - sentAt));
-			if (!this.reviews.isEmpty()) {
-				this.reviews.remove().run();
-			}
-		}
-		for (int i = this.backlog.size(); i > 0 && this.waiting.size() + this.heldUntil.size() < THREADS; i--) {
-			this.backlog.remove().run();
-		}
-	}
-
-	private static long nanos(long millis) {
-		return Duration.ofMillis(millis).toNanos();
-	}
-
-	private final class Request implements Runnable, Caller {
-
-		private final String key;
-
-		private final long patience;
-
-		private long start;
-
-		private Request(String key, long patience) {
-			this.key = key;
-			this.patience = patience;
-		}
-
-		@Override
-		public void run() {
-			this.start = CrowdControlTests.this.now;
-			CrowdControlTests.this.waiting.add(this);
-			if (!advance()) {
-				CrowdControlTests.this.control.enter(this);
-			}
-		}
-
-		private boolean advance() {
-			CrowdControlTests server = CrowdControlTests.this;
-			if (!server.outage && server.heldUntil.putIfAbsent(this.key, server.now + server.work) == null) {
-				server.granted++;
-				return end();
-			}
-			if (server.now - this.start >= this.patience) {
-				server.timedOut++;
-				return end();
-			}
-			return false;
-		}
-
-		@Override
-		public boolean refuse(boolean urgent) {
-			CrowdControlTests server = CrowdControlTests.this;
-			return (!server.outage || urgent || server.now - this.start >= 100) && end();
-		}
-
-		private boolean end() {
-			CrowdControlTests server = CrowdControlTests.this;
-			server.waiting.remove(this);
-			server.control.leave(this);
-			if (server.retry) {
-				server.backlog.add(new Request(this.key, this.patience));
-			}
-			return true;
-		}
-
-		@Override
-		public String key() {
-			return this.key;
-		}
-
-		@Override
-		public long startedAt() {
-			return nanos(this.start);
-		}
-
-		@Override
-		public long waitTime() {
-			return nanos(this.patience);
-		}
-
+	private static Call hot(int work, boolean loud) {
+		return new Call("hot", 1, work, WAIT, loud);
 	}
 
 }

@@ -6,29 +6,46 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.LockFailureHandler;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
+import io.distributedlock.OnContention;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.test.AutoConfigureTestLocks;
 import io.distributedlock.test.TestLocks;
 import io.micrometer.core.instrument.MeterRegistry;
 
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.StringUtils;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 /**
- * A web application on Tomcat with {@link #THREADS} threads, and its clients.
+ * A web application with {@link #THREADS} threads, and its clients.
  */
 final class WebShop implements AutoCloseable {
 
@@ -38,12 +55,26 @@ final class WebShop implements AutoCloseable {
 
 	private final ConfigurableApplicationContext context;
 
+	/**
+	 * Start the application on Tomcat, which tests get unless they ask for another server.
+	 */
 	WebShop(String... arguments) {
+		this(Server.TOMCAT, arguments);
+	}
+
+	WebShop(Server server, String... arguments) {
 		this.context = new SpringApplicationBuilder(Application.class).web(WebApplicationType.SERVLET)
 			.properties("server.port=0", "server.address=127.0.0.1", "server.shutdown=immediate",
-					"server.tomcat.threads.max=" + THREADS, "server.tomcat.threads.min-spare=1",
 					"spring.main.banner-mode=off", "distributed-lock.web.busy-status=409")
+			.properties(server.properties.toArray(String[]::new))
+			.initializers((GenericApplicationContext context) -> server.choose(context))
 			.run(arguments);
+		Object running = new DirectFieldAccessor(this.context).getPropertyValue("webServer");
+		assertThat(String.valueOf(running)).containsIgnoringCase("." + server.name());
+	}
+
+	Stock stock() {
+		return this.context.getBean(Stock.class);
 	}
 
 	TestLocks locks() {
@@ -87,10 +118,105 @@ final class WebShop implements AutoCloseable {
 		this.clients.shutdownNow();
 	}
 
+	enum Server {
+
+		TOMCAT("server.tomcat.threads.max=" + THREADS, "server.tomcat.threads.min-spare=1"),
+
+		/**
+		 * Its acceptor and its selector each keep a thread of the pool.
+		 */
+		JETTY(JettyOnRequest.PROPERTY + "=true", "server.jetty.threads.max=" + (THREADS + 2),
+				"server.jetty.threads.min=1", "server.jetty.threads.acceptors=1", "server.jetty.threads.selectors=1"),
+
+		UNDERTOW("server.undertow.threads.worker=" + THREADS);
+
+		private final List<String> properties;
+
+		Server(String... properties) {
+			this.properties = List.of(properties);
+		}
+
+		/**
+		 * Spring Boot 3.5 takes Tomcat unless there is another factory.
+		 */
+		private void choose(GenericApplicationContext context) {
+			if (this != TOMCAT && isSpringBoot3()) {
+				String name = name().toLowerCase(Locale.ROOT);
+				context.registerBean(ClassUtils.resolveClassName(
+						"org.springframework.boot.web.embedded.%s.%sServletWebServerFactory".formatted(name,
+								StringUtils.capitalize(name)),
+						null));
+			}
+		}
+
+		static boolean isSpringBoot3() {
+			return SpringBootVersion.getVersion().startsWith("3.");
+		}
+
+	}
+
+	/**
+	 * Counts the work that was done under a lock.
+	 */
+	static class Stock {
+
+		final AtomicInteger stored = new AtomicInteger();
+
+		volatile long work;
+
+		void store() throws InterruptedException {
+			// The lock must be held for a real time, as the server's queue is measured
+			TimeUnit.MILLISECONDS.sleep(this.work);
+			this.stored.incrementAndGet();
+		}
+
+	}
+
+	@RestController
+	static class StockRequests {
+
+		private final Stock stock;
+
+		private final LockOperations locks;
+
+		StockRequests(Stock stock, LockOperations locks) {
+			this.stock = stock;
+			this.locks = locks;
+		}
+
+		@GetMapping("/store")
+		@DistributedLock(name = "stock")
+		void store() throws InterruptedException {
+			this.stock.store();
+		}
+
+		@GetMapping("/store-or-skip")
+		@DistributedLock(name = "stock", onContention = OnContention.SKIP)
+		void storeOrSkip() throws InterruptedException {
+			this.stock.store();
+		}
+
+		@GetMapping("/try-to-store")
+		void tryToStore() throws InterruptedException {
+			try (LockLease lease = this.locks.tryAcquire(LockSpec.of("stock")).orElse(null)) {
+				if (lease != null) {
+					this.stock.store();
+				}
+			}
+		}
+
+	}
+
 	@EnableAutoConfiguration
 	@AutoConfigureTestLocks
-	@Import(Coupons.class)
+	@Import({ Coupons.class, Stock.class, StockRequests.class })
 	static class Application {
+
+		@Bean
+		@ConditionalOnProperty("test.handler")
+		LockFailureHandler answerWithNothing() {
+			return (reason, invocation) -> null;
+		}
 
 	}
 

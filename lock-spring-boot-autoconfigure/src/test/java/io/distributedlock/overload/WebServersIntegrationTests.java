@@ -1,0 +1,157 @@
+package io.distributedlock.overload;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntPredicate;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+import io.distributedlock.overload.WebShop.Server;
+import io.distributedlock.test.Simulation;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledForJreRange;
+import org.junit.jupiter.api.condition.JRE;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Confirms some loads of {@link CrowdControlTests} on each web server. On a slow machine,
+ * callers may time out under any load, so the tests allow for that.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
+@Timeout(180)
+class WebServersIntegrationTests {
+
+	private static final String WAIT_TIME = "--distributed-lock.wait-time=1s";
+
+	private static final int WORK = 60;
+
+	/**
+	 * Only Spring Boot 3 has Undertow. There, the tests fail if the profile
+	 * {@code undertow} has not added it.
+	 */
+	static List<Server> servers() {
+		return Server.isSpringBoot3() ? List.of(Server.values()) : List.of(Server.TOMCAT, Server.JETTY);
+	}
+
+	@ParameterizedTest
+	@MethodSource("servers")
+	void importIsStoredAndAnOverloadIsRefused(Server server, CapturedOutput output) {
+		try (WebShop shop = new WebShop(server, WAIT_TIME)) {
+			assertImportIsNotSkipped(shop);
+			assertOverloadIsRefused(shop);
+			assertOutageIsRefused(shop);
+			assertThat(output).contains("Waiters crowd the").doesNotContain("The thread guard is off");
+		}
+	}
+
+	/**
+	 * Spring Boot 3.5 does not limit the virtual threads of Jetty.
+	 */
+	@Test
+	@EnabledForJreRange(min = JRE.JAVA_21)
+	void virtualThreadsOfJettyAreProtectedIfTheyAreLimited() {
+		try (WebShop shop = new WebShop(Server.JETTY, WAIT_TIME, "--spring.threads.virtual.enabled=true");
+				Simulation holder = shop.locks().holdElsewhere("stock")) {
+			List<CompletableFuture<Integer>> calls = send(shop, "/store", (sent) -> sent == 150);
+			assertThat(calls).extracting(CompletableFuture::join).containsOnly(409);
+			assertThat(shop.refused() > 0).isEqualTo(!Server.isSpringBoot3());
+		}
+	}
+
+	@Test
+	void callsThatWouldEndQuietlyAreNotRefusedWhileTheyGetTheirLock(CapturedOutput output) {
+		try (WebShop shop = new WebShop(WAIT_TIME, "--test.handler=true")) {
+			for (String path : List.of("/store-or-skip", "/try-to-store", "/store")) {
+				double refusedBefore = shop.refused();
+				shop.stock().work = WORK;
+				List<CompletableFuture<Integer>> calls = send(shop, path, (sent) -> sent == 120);
+				shop.stock().work = 0;
+				assertThat(calls).extracting(CompletableFuture::join).containsOnly(200);
+				if (!assertRefusalsFollowTimeouts(shop, calls.size(), refusedBefore)) {
+					return;
+				}
+			}
+			assertThat(output).contains("Waiters fill the 8 threads").contains("lock 'stock'", "'maxWaiters'");
+		}
+	}
+
+	/**
+	 * Each of the clients waits half a second for a thread, and as long for the lock.
+	 */
+	private static void assertImportIsNotSkipped(WebShop shop) {
+		assertThat(shop.get("/store").join()).isEqualTo(200);
+		shop.stock().stored.set(0);
+		shop.stock().work = WORK;
+		AtomicInteger left = new AtomicInteger(50);
+		IntStream.range(0, 18).mapToObj((client) -> importItems(shop, left)).toList().forEach(CompletableFuture::join);
+		assertRefusalsFollowTimeouts(shop, 50, 0);
+	}
+
+	private static CompletableFuture<Integer> importItems(WebShop shop, AtomicInteger left) {
+		return (left.decrementAndGet() < 0) ? CompletableFuture.completedFuture(0)
+				: shop.get("/store-or-skip").thenCompose((status) -> importItems(shop, left));
+	}
+
+	/**
+	 * Assert that no call was refused, unless another one has timed out.
+	 * @return whether all calls were stored
+	 */
+	private static boolean assertRefusalsFollowTimeouts(WebShop shop, int calls, double refusedBefore) {
+		int lost = calls - shop.stock().stored.getAndSet(0);
+		int refused = (int) (shop.refused() - refusedBefore);
+		assertThat(refused).as("refusals among %d lost calls", lost).isLessThan(Math.max(lost, 1));
+		return lost == 0;
+	}
+
+	/**
+	 * No caller need time out, as each waits only half a second for the lock.
+	 */
+	private static void assertOverloadIsRefused(WebShop shop) {
+		double before = shop.refused();
+		List<CompletableFuture<Integer>> calls = send(shop, "/store", (sent) -> shop.refused() > before + 20);
+		shop.stock().work = 0;
+		assertThat(calls).extracting(CompletableFuture::join).containsOnly(200, 409);
+	}
+
+	private static void assertOutageIsRefused(WebShop shop) {
+		double before = shop.refused();
+		try (Simulation outage = shop.locks().outage()) {
+			AtomicInteger keys = new AtomicInteger();
+			List<CompletableFuture<Integer>> calls = send(shop, () -> "/claim?id=" + keys.incrementAndGet(),
+					(sent) -> shop.refused() > before + 20);
+			assertThat(calls).extracting(CompletableFuture::join).containsOnly(503);
+		}
+	}
+
+	private static List<CompletableFuture<Integer>> send(WebShop shop, String path, IntPredicate enough) {
+		return send(shop, () -> path, enough);
+	}
+
+	/**
+	 * Send three times as many calls as the lock can serve.
+	 */
+	private static List<CompletableFuture<Integer>> send(WebShop shop, Supplier<String> path, IntPredicate enough) {
+		List<CompletableFuture<Integer>> calls = new ArrayList<>();
+		Awaitility.await()
+			.pollInSameThread()
+			.pollInterval(Duration.ofMillis(WORK / 3))
+			.atMost(Duration.ofSeconds(40))
+			.until(() -> calls.add(shop.get(path.get())) && enough.test(calls.size()));
+		return calls;
+	}
+
+}
