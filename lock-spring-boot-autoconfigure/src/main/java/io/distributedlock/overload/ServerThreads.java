@@ -57,7 +57,8 @@ final class ServerThreads {
 
 	/**
 	 * Return for how long a request has been waiting for a thread, at least, and begin
-	 * the next trial if it is due. Must be called at short intervals, by one thread at a time.
+	 * the next trial if it is due. Must be called at short intervals, by one thread at a
+	 * time.
 	 */
 	long measureDelay() {
 		long now = this.clock.getAsLong();

@@ -20,9 +20,9 @@ import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.context.ApplicationContext;
 
 /**
- * Refuses surplus callers while waiters occupy the threads of a web server that is falling
- * behind. {@link Crowd} has the rule. One guard serves all locks of an application, as
- * they share the threads.
+ * Refuses surplus callers while waiters occupy the threads of a web server that is
+ * falling behind. {@link Crowd} has the rule. One guard serves all locks of an
+ * application, as they share the threads.
  *
  * @since 0.1.0
  * @hidden
@@ -49,8 +49,8 @@ public final class ThreadGuard {
 	 * @return false if there is no embedded server with a bounded pool
 	 */
 	public boolean protect(ApplicationContext context) {
-		this.failureHandler = BeanFactoryUtils.beanNamesForTypeIncludingAncestors(context, LockFailureHandler.class, true,
-				false).length > 0;
+		this.failureHandler = BeanFactoryUtils.beanNamesForTypeIncludingAncestors(context, LockFailureHandler.class,
+				true, false).length > 0;
 		try {
 			ServerPool pool = ServerPool.of(context);
 			this.control = (pool != null)

@@ -68,8 +68,8 @@ final class SimulatedServer {
 	SimulatedServer(int threads, boolean guarded, long seed) {
 		this.threads = threads;
 		this.random = new Random(seed);
-		ServerPool pool = new ServerPool(this.queue::add, threads,
-				() -> this.queue.size() + this.busy - threads, MAX_CONNECTIONS - 400, 1);
+		ServerPool pool = new ServerPool(this.queue::add, threads, () -> this.queue.size() + this.busy - threads,
+				MAX_CONNECTIONS - 400, 1);
 		this.control = guarded ? new CrowdControl(pool, () -> nanos(this.now),
 				(review) -> at(this.now + CrowdControl.REVIEW_INTERVAL.toMillis(), review), () -> this.counts.refused++)
 				: null;

@@ -56,7 +56,8 @@ final class WebShop implements AutoCloseable {
 	private final ConfigurableApplicationContext context;
 
 	/**
-	 * Start the application on Tomcat, which tests get unless they ask for another server.
+	 * Start the application on Tomcat, which tests get unless they ask for another
+	 * server.
 	 */
 	WebShop(String... arguments) {
 		this(Server.TOMCAT, arguments);
@@ -142,10 +143,9 @@ final class WebShop implements AutoCloseable {
 		private void choose(GenericApplicationContext context) {
 			if (this != TOMCAT && isSpringBoot3()) {
 				String name = name().toLowerCase(Locale.ROOT);
-				context.registerBean(ClassUtils.resolveClassName(
-						"org.springframework.boot.web.embedded.%s.%sServletWebServerFactory".formatted(name,
-								StringUtils.capitalize(name)),
-						null));
+				context.registerBean(
+						ClassUtils.resolveClassName("org.springframework.boot.web.embedded.%s.%sServletWebServerFactory"
+							.formatted(name, StringUtils.capitalize(name)), null));
 			}
 		}
 
