@@ -20,7 +20,7 @@ class Shipping {
 
 	@DistributedLock(name = "order", key = "#id")
 	void ship(long id) {
-		RLock old = this.redisson.getLock("order:" + id); // remove in the next release
+		RLock old = this.redisson.getLock("order:" + id); // remove in step 2
 		old.lock();
 		try {
 			this.carrier.book(id);
