@@ -105,7 +105,7 @@ public record LockSettings(String application, Duration ttl, Duration waitTime, 
 	/**
 	 * Create settings without a longest hold and without a warning.
 	 * @param application the name of the application, shown to others as part of the
-	 * owner token
+	 * owner ID
 	 * @param ttl the time to live of a lock that does not set its own
 	 * @param waitTime the wait time of a lock that does not set its own
 	 * @param renew whether to renew the lease of a lock that does not set this itself

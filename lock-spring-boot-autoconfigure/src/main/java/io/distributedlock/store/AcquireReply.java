@@ -25,7 +25,7 @@ public sealed interface AcquireReply {
 	/**
 	 * Another owner holds the lock.
 	 *
-	 * @param holder the token of the holder
+	 * @param holder the owner ID of the holder
 	 * @param remaining how long the lock lasts unless it is renewed or released. If the
 	 * owner wants one of several permits, it may be the time until the first of all
 	 * leases ends
@@ -38,7 +38,7 @@ public sealed interface AcquireReply {
 		/**
 		 * Create a reply of a store that does not know for how long the lock has been
 		 * held.
-		 * @param holder the token of the holder
+		 * @param holder the owner ID of the holder
 		 * @param remaining how long the lock lasts unless it is renewed or released
 		 * @param queued whether the owner will be told of its turn
 		 */

@@ -27,7 +27,7 @@ public interface JobRecordStore {
 	 * Replace the record of a job, atomically and only if the owner holds the lock. A
 	 * record with a higher version stays, so a late or repeated write is harmless.
 	 * @param key the key of the job's lock
-	 * @param owner the owner token of an exclusive lease
+	 * @param owner the owner ID of an exclusive lease
 	 * @param version the version of the new record, from 1 to 2<sup>53</sup>
 	 * @param text the new record
 	 * @param ttl how long to keep the record
@@ -40,7 +40,7 @@ public interface JobRecordStore {
 	 *
 	 * @param version the version of the record, or 0 if there is none
 	 * @param text the record, or empty if there is none
-	 * @param holder the owner token in the lock, or null if the lock is free
+	 * @param holder the owner ID in the lock, or null if the lock is free
 	 * @param time the time by the clock of the store, in milliseconds since 1970
 	 */
 	record Snapshot(long version, String text, @Nullable String holder, long time) {

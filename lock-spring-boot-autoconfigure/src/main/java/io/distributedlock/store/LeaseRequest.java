@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * A lease that an owner asks for, renews or releases.
  *
  * @param key the key of the lock
- * @param owner the token of the owner, which is unique to this acquisition: the name of
- * the instance ({@code application@host/pid:random}), {@code #}, and a unique suffix. The
+ * @param owner the ID of the owner, which is unique to this acquisition: the name of the
+ * instance ({@code application@host/pid:random}), {@code #}, and a unique suffix. The
  * suffix ends in {@code ~} if the owner shares the lock, and in {@code ~5} if it accepts
  * only four others
  * @param ttl how long the store keeps the lock unless it is renewed or released
@@ -41,7 +41,7 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	/**
 	 * Create a request.
 	 * @param key the key of the lock
-	 * @param owner the token of the owner
+	 * @param owner the ID of the owner
 	 * @param ttl how long the store keeps the lock unless it is renewed or released
 	 * @param waited how long the owner has waited already
 	 */
@@ -52,7 +52,7 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	/**
 	 * Create a request of an owner that has not waited yet.
 	 * @param key the key of the lock
-	 * @param owner the token of the owner
+	 * @param owner the ID of the owner
 	 * @param ttl how long the store keeps the lock unless it is renewed or released
 	 */
 	public LeaseRequest(String key, String owner, Duration ttl) {
@@ -84,7 +84,7 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 
 	/**
 	 * Return how many owners may hold a lock at a time if this is one of them.
-	 * @param owner the token of the owner
+	 * @param owner the ID of the owner
 	 * @return the number, as {@link #permits()} returns it
 	 */
 	public static int permits(String owner) {
@@ -100,10 +100,10 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	}
 
 	/**
-	 * Return the token with which an owner says how many may hold the lock at a time.
-	 * @param owner the token of the same owner for an exclusive lock
+	 * Return the ID with which an owner says how many may hold the lock at a time.
+	 * @param owner the ID of the same owner for an exclusive lock
 	 * @param permits the number, as {@link #permits()} returns it
-	 * @return the token
+	 * @return the owner ID
 	 */
 	public static String withPermits(String owner, int permits) {
 		if (permits == EXCLUSIVE) {

@@ -47,7 +47,7 @@ public interface LockStore {
 
 	/**
 	 * The number of consecutive fencing tokens in a grant. So a JVM can pass a lease on
-	 * among its threads, and each gets a higher token.
+	 * among its threads, and each gets a higher fencing token.
 	 */
 	int TOKENS_PER_GRANT = 64;
 
@@ -132,7 +132,7 @@ public interface LockStore {
 	 * then renew, keep and release the lock for the new owner. If this method throws an
 	 * exception, the lock must be unchanged.
 	 * @param request the lease, with the new time to live of the lock from now on
-	 * @param successor the token of the new owner
+	 * @param successor the ID of the new owner
 	 * @return whether the new owner holds the lock
 	 * @throws UnsupportedOperationException by default
 	 * @since 0.1.0
@@ -250,7 +250,7 @@ public interface LockStore {
 	/**
 	 * Start the store. Called before the first operation, and again after a
 	 * {@link #stop()}.
-	 * @param instance the name of this instance, with which its owner tokens begin
+	 * @param instance the name of this instance, with which its owner IDs begin
 	 * @param listener receives the messages for this instance
 	 * @return a stage that completes when the store is ready. If it fails, the store
 	 * continues its attempts

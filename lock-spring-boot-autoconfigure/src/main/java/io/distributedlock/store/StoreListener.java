@@ -15,14 +15,14 @@ public interface StoreListener {
 
 	/**
 	 * A lock may be free for a waiter. The waiter should ask at once.
-	 * @param owner the owner token of the waiter
+	 * @param owner the owner ID of the waiter
 	 */
 	void hinted(String owner);
 
 	/**
 	 * A lock may have been released by force. Its holder should ask whether it still
 	 * holds it.
-	 * @param owner the owner token of the holder
+	 * @param owner the owner ID of the holder
 	 */
 	void revoked(String owner);
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;
 
 /**
- * Results of the endpoint. They have no owner tokens, because these can release locks.
+ * Results of the endpoint. They have no owner IDs, because these can release locks.
  *
  * @since 0.1.0
  */
