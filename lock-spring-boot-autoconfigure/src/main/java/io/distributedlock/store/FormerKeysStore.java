@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
@@ -323,6 +324,11 @@ public final class FormerKeysStore implements LockStore {
 	@Override
 	public CompletionStage<LockPage> scan(@Nullable String cursor, int size) {
 		return this.store.scan(cursor, size);
+	}
+
+	@Override
+	public CompletionStage<LockPage> scan(@Nullable String cursor, int size, Predicate<String> wanted) {
+		return this.store.scan(cursor, size, wanted);
 	}
 
 	@Override
