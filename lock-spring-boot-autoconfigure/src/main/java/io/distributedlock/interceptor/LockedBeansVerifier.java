@@ -13,6 +13,7 @@ import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.InvalidLockDefinitionException;
+import io.distributedlock.LockOperations;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.selfcall.LockedBean;
 import io.distributedlock.interceptor.selfcall.SelfCalls;
@@ -105,7 +106,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 			}
 		}
 		QuartzJobs.classes(this.beanFactory).forEach((type) -> hasLocks(type, advisor.methods()));
-		problems.addAll(LockedListeners.checkFences(beans.values(),
+		problems.addAll(LockedListeners.checkFences(beans.values(), this::takesLocksInCode,
 				this.beanFactory.getBeanProvider(IndependentMethods.class)::getIfUnique));
 		if (!problems.isEmpty()) {
 			advisor.methods().refuse(problems);
@@ -117,6 +118,16 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		UnfencedWriters.report(beans.values());
 		DisabledScheduling.report(this.beanFactory, beans.values(), Stream.of(this.beanFactory.getBeanDefinitionNames())
 			.flatMap((name) -> Stream.ofNullable(typeOf(name))));
+	}
+
+	/**
+	 * Return whether {@link LockOperations} were injected into a bean of the application.
+	 */
+	private boolean takesLocksInCode() {
+		return Stream.of(this.beanFactory.getBeanNamesForType(LockOperations.class, true, false))
+			.flatMap((name) -> Stream.of(this.beanFactory.getDependentBeans(name)))
+			.flatMap((name) -> Stream.ofNullable(typeOf(name)))
+			.anyMatch((type) -> !type.getProtectionDomain().equals(getClass().getProtectionDomain()));
 	}
 
 	private LockedBean lockedBean(String name, Class<?> userClass, LockedMethods methods) {

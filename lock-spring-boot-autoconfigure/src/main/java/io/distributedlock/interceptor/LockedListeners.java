@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
@@ -87,14 +88,15 @@ final class LockedListeners {
 	}
 
 	/**
-	 * Find the fenced listeners that the fence would refuse after each transaction. If
-	 * another method has a fenced lock of the same name, it may be the publisher, and the
-	 * listener may enter its lock. That only causes a warning.
+	 * Find the fenced listeners that the fence would refuse after each transaction. A
+	 * listener may enter a fenced lock that its publisher holds, so there is only a
+	 * warning if other code could take that lock.
+	 * @param takesLocksInCode whether the application uses {@code LockOperations}
 	 * @param independent supplies the knowledge of transactions, or null
 	 * @return the listeners that can never run
 	 */
 	static List<InvalidLockDefinitionException> checkFences(Collection<LockedBean> beans,
-			Supplier<@Nullable IndependentMethods> independent) {
+			BooleanSupplier takesLocksInCode, Supplier<@Nullable IndependentMethods> independent) {
 		Map<Method, String> refused = new LinkedHashMap<>();
 		Set<String> namesOfOthers = new HashSet<>();
 		forEachLock(beans, (target, lock) -> {
@@ -111,7 +113,7 @@ final class LockedListeners {
 		});
 		List<InvalidLockDefinitionException> problems = new ArrayList<>();
 		refused.forEach((method, name) -> {
-			if (namesOfOthers.contains(name)) {
+			if (namesOfOthers.contains(name) || takesLocksInCode.getAsBoolean()) {
 				logger.warn("%s may never run. %s %s".formatted(LockedMethod.describe(method), NEVER_RUNS, SUSPEND));
 			}
 			else {

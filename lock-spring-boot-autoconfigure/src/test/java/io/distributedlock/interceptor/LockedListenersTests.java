@@ -6,6 +6,7 @@ import java.util.regex.Pattern;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
+import io.distributedlock.LockOperations;
 import io.distributedlock.OnContention;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
@@ -64,6 +65,15 @@ class LockedListenersTests {
 		this.runner.withBean(Refused.class).withBean(Working.class).run((context) -> {
 			assertThat(context).hasNotFailed();
 			assertThat(output).containsOnlyOnce("may never run").contains("Refused.credit(String) may never run");
+		});
+	}
+
+	@Test
+	@Tag("full")
+	void applicationThatTakesLocksInCodeStartsWithAWarning(CapturedOutput output) {
+		this.runner.withBean(Refused.class).withBean(Publisher.class).run((context) -> {
+			assertThat(context).hasNotFailed();
+			assertThat(output).containsOnlyOnce("Refused.credit(String) may never run");
 		});
 	}
 
@@ -144,6 +154,10 @@ class LockedListenersTests {
 		@DistributedLock(name = "wallet", fenced = true)
 		void credit(String event) {
 		}
+
+	}
+
+	record Publisher(LockOperations locks) {
 
 	}
 
