@@ -1,6 +1,7 @@
 package io.distributedlock.autoconfigure;
 
 import io.distributedlock.autoconfigure.repositories.mixed.Carts;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -33,6 +34,7 @@ class UnusedRedisRepositoriesFilterTests {
 	}
 
 	@Test
+	@Tag("full")
 	void repositoriesOfRedisStay(CapturedOutput output) {
 		try (ConfigurableApplicationContext context = run(
 				io.distributedlock.autoconfigure.repositories.mixed.Application.class)) {

@@ -530,6 +530,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
+	@Tag("full")
 	void nonReentrantLockIsNotEnteredAgain() throws Exception {
 		LockSpec once = this.spec.withReentrant(false).withWaitTime(Duration.ofSeconds(5));
 		LockLease outer = this.here.acquire(once);

@@ -183,6 +183,7 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 	}
 
 	@Test
+	@Tag("full")
 	void waitersForAPermitLearnWhenTheNextPlaceIsFree() {
 		assumeThat(limitsPermits()).isTrue();
 		acquire("a~2");

@@ -119,6 +119,7 @@ class AsyncMethodsIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void cancellationAtAnyMomentLeavesNothingInRedis() {
 		LockLease held = this.there.getBean(LockOperations.class).acquire(LockSpec.ofKey("1"));
 		Orders orders = orders(this.here);

@@ -106,6 +106,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void pageOfLocksNeedsFewCommandsEvenAmongManyOtherKeys() {
 		for (int from = 0; from < 20_000; from += 1000) {
 			this.redis.cli("EVAL", "for i = 1, 1000 do redis.call('SET', 'other:' .. (i + ARGV[1]), 'x') end", "0",
@@ -185,6 +186,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void acquisitionAndReleaseNeedTwoCommandsAndPublishNothing() {
 		this.template.acquire(SPEC).close();
 		this.redis.resetStats();
@@ -306,6 +308,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void allLocksOfAnInstanceShareOneConnection() {
 		long before = connections();
 		for (int i = 0; i < 50; i++) {
