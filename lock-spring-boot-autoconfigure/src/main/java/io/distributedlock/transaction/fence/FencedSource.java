@@ -14,13 +14,11 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
-import io.distributedlock.internal.Warnings;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.FlushModeType;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.dao.DataAccessException;
@@ -29,6 +27,7 @@ import org.springframework.dao.PessimisticLockingFailureException;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.util.ClassUtils;
 
@@ -37,8 +36,6 @@ import org.springframework.util.ClassUtils;
  * announce themselves and are checked.
  */
 final class FencedSource {
-
-	private static final Log logger = LogFactory.getLog(FencedSource.class);
 
 	private static final boolean HIBERNATE_PRESENT = ThreadResources.JPA_PRESENT
 			&& ClassUtils.isPresent("org.hibernate.Session", FencedSource.class.getClassLoader());
@@ -50,8 +47,6 @@ final class FencedSource {
 	private final DataSource source;
 
 	private final FenceSettings settings;
-
-	private final Warnings warnings = new Warnings();
 
 	private volatile @Nullable FenceTable table;
 
@@ -68,6 +63,13 @@ final class FencedSource {
 	static @Nullable FencedSource of(String name, Object manager, FenceSettings settings) {
 		DataSource source = ThreadResources.dataSource(manager);
 		return (source != null) ? new FencedSource(name, manager, source, settings) : null;
+	}
+
+	/**
+	 * Return whether a transaction gives up its connection before it can be checked.
+	 */
+	boolean returnsConnectionsEarly() {
+		return HIBERNATE_PRESENT && Jpa.returnsConnectionsEarly(this.manager);
 	}
 
 	/**
@@ -150,10 +152,6 @@ final class FencedSource {
 		HibernateContext context = HIBERNATE_PRESENT ? Jpa.context(this.manager) : null;
 		if (context != null) {
 			context.afterFlushOfCommit(() -> {
-				if (context.hasReturnedConnectionEarly()) {
-					warnOfEarlyReturn(key);
-					return;
-				}
 				try {
 					checkRows(fences, transaction, outermost, context.keepsConnection());
 				}
@@ -168,18 +166,6 @@ final class FencedSource {
 			transaction.flush();
 		}
 		checkRows(fences, transaction, outermost, this.manager instanceof DataSourceTransactionManager);
-	}
-
-	/**
-	 * Only warns. After an exception, the caller would repeat writes that are committed.
-	 */
-	private void warnOfEarlyReturn(String key) {
-		if (this.warnings.isFirst("early return")) {
-			logger.warn(("Lock '%s' is fenced, but Hibernate returns the connection of '%s' before the commit, so "
-					+ "nothing is checked or rolled back. Remove 'hibernate.connection.handling_mode', whose value is "
-					+ "meant for JTA. This is reported once.")
-				.formatted(LockException.printable(key), this.name));
-		}
 	}
 
 	private void checkRows(Collection<Fence> fences, TransactionStatus transaction, boolean outermost,
@@ -249,6 +235,12 @@ final class FencedSource {
 	 * Loaded only if Spring's support for JPA is present.
 	 */
 	private static final class Jpa {
+
+		static boolean returnsConnectionsEarly(Object manager) {
+			EntityManagerFactory factory = (manager instanceof JpaTransactionManager jpa)
+					? jpa.getEntityManagerFactory() : null;
+			return factory != null && HibernateContext.returnsConnectionsEarly(factory);
+		}
 
 		static boolean flushesAtCommit(Object manager) {
 			EntityManager entityManager = ThreadResources.Jpa.entityManagerOf(manager);

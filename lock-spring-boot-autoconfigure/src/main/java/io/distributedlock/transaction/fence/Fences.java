@@ -74,6 +74,12 @@ public final class Fences {
 								+ "transaction synchronization. Set %s to those of %s that the fence must protect.")
 							.formatted(name, PROPERTY, all));
 			}
+			if (source.returnsConnectionsEarly()) {
+				throw refusal(key, ("Hibernate returns the connections of '%s' before the commit, so the fence could "
+						+ "not refuse it. Set 'hibernate.connection.handling_mode' to DELAYED_ACQUISITION_AND_HOLD, or "
+						+ "leave that manager out of %s if locked code does not use it.")
+					.formatted(name, PROPERTY));
+			}
 			this.sources.put(manager, source);
 		}
 	}

@@ -6,7 +6,10 @@ import java.util.List;
 
 import io.distributedlock.InternalApi;
 import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.PersistenceException;
 import org.hibernate.ConnectionReleaseMode;
+import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.resource.jdbc.spi.LogicalConnectionImplementor;
 import org.hibernate.resource.transaction.spi.TransactionCoordinator;
@@ -98,12 +101,30 @@ public final class HibernateContext {
 	}
 
 	/**
-	 * Return whether the context has given up the connection of its transaction before
-	 * the commit, as it does in the modes that are meant for JTA.
-	 * @return whether nothing is left to commit or to roll back
+	 * Return whether the contexts of a factory give up their connection before the
+	 * commit, as they do in the modes that are meant for JTA.
+	 * @param factory a factory of any provider
+	 * @return false if it has another provider
 	 */
-	public boolean hasReturnedConnectionEarly() {
-		return !keepsConnection() && releaseMode() != ConnectionReleaseMode.AFTER_TRANSACTION && connection() == null;
+	public static boolean returnsConnectionsEarly(EntityManagerFactory factory) {
+		SessionFactoryImplementor sessions;
+		try {
+			sessions = factory.unwrap(SessionFactoryImplementor.class);
+		}
+		catch (PersistenceException ex) {
+			return false;
+		}
+		if (!isEarly(sessions.getSessionFactoryOptions().getPhysicalConnectionHandlingMode().getReleaseMode())) {
+			return false;
+		}
+		// A session ignores the setting if its connection provider does not support it
+		try (SessionImplementor session = sessions.openSession()) {
+			return isEarly(new HibernateContext(session).releaseMode());
+		}
+	}
+
+	private static boolean isEarly(ConnectionReleaseMode mode) {
+		return mode != ConnectionReleaseMode.ON_CLOSE && mode != ConnectionReleaseMode.AFTER_TRANSACTION;
 	}
 
 	private ConnectionReleaseMode releaseMode() {

@@ -25,7 +25,9 @@ import jakarta.persistence.PostUpdate;
 import jakarta.persistence.PreUpdate;
 import jakarta.persistence.Transient;
 import jakarta.persistence.Version;
+import org.hibernate.engine.jdbc.connections.spi.ConnectionProvider;
 import org.hibernate.resource.jdbc.spi.PhysicalConnectionHandlingMode;
+import org.hibernate.service.UnknownUnwrapTypeException;
 
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -79,6 +81,15 @@ final class Comparison implements AutoCloseable {
 	 * @param settings the query for the settings of a session
 	 */
 	Comparison(String url, PhysicalConnectionHandlingMode mode, String settings) {
+		this(url, mode, settings, true);
+	}
+
+	/**
+	 * Start an application.
+	 * @param supported whether the connection provider allows a release after each
+	 * statement
+	 */
+	Comparison(String url, PhysicalConnectionHandlingMode mode, String settings, boolean supported) {
 		this.settings = settings;
 		this.pool.setJdbcUrl(url);
 		this.pool.setMaximumPoolSize(3);
@@ -87,6 +98,9 @@ final class Comparison implements AutoCloseable {
 		bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
 		bean.setManagedTypes(PersistenceManagedTypes.of(Note.class.getName()));
 		bean.setJpaPropertyMap(Map.of("hibernate.connection.handling_mode", mode));
+		if (!supported) {
+			bean.getJpaPropertyMap().put("hibernate.connection.provider_class", new ProviderForWholeTransactions());
+		}
 		bean.afterPropertiesSet();
 		this.factory = bean.getObject();
 		this.entities = SharedEntityManagerCreator.createSharedEntityManager(this.factory);
@@ -138,11 +152,7 @@ final class Comparison implements AutoCloseable {
 				TransactionSynchronizationManager.bindResource(this.factory, new EntityManagerHolder(view));
 				view.createNativeQuery("select 1").getSingleResult();
 			}
-			Throwable failure = catchThrowable(() -> this.context.getBean(LockOperations.class)
-				.execute(LockSpec.of("note").withFenced(fenced), (lease) -> {
-					program.run();
-					return lease;
-				}));
+			Throwable failure = catchThrowable(() -> lock(program, fenced));
 			this.trace.add("failure: " + ((failure != null) ? failure.getClass().getSimpleName() : "none"));
 		}
 		finally {
@@ -162,6 +172,13 @@ final class Comparison implements AutoCloseable {
 			}
 		}
 		return List.copyOf(this.trace);
+	}
+
+	void lock(Runnable program, boolean fenced) {
+		this.context.getBean(LockOperations.class).execute(LockSpec.of("note").withFenced(fenced), (lease) -> {
+			program.run();
+			return lease;
+		});
 	}
 
 	int fenceStatements() {
@@ -247,6 +264,35 @@ final class Comparison implements AutoCloseable {
 		@Override
 		public Text convertToEntityAttribute(String column) {
 			return new Text(column);
+		}
+
+	}
+
+	private final class ProviderForWholeTransactions implements ConnectionProvider {
+
+		@Override
+		public Connection getConnection() throws SQLException {
+			return Comparison.this.sql.getDataSource().getConnection();
+		}
+
+		@Override
+		public void closeConnection(Connection connection) throws SQLException {
+			connection.close();
+		}
+
+		@Override
+		public boolean supportsAggressiveRelease() {
+			return false;
+		}
+
+		@Override
+		public boolean isUnwrappableAs(Class<?> type) {
+			return false;
+		}
+
+		@Override
+		public <T> T unwrap(Class<T> type) {
+			throw new UnknownUnwrapTypeException(type);
 		}
 
 	}

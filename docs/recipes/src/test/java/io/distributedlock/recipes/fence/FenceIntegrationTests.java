@@ -28,15 +28,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.EnumSource.Mode;
 import org.junit.jupiter.params.provider.ValueSource;
 
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -48,6 +46,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 /**
@@ -56,6 +55,8 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 @TestInstance(Lifecycle.PER_CLASS)
 @Timeout(120)
 class FenceIntegrationTests {
+
+	private static final String MODES_FOR_JTA = ".*_(AFTER_STATEMENT|BEFORE_TRANSACTION_COMPLETION)";
 
 	static final LockSpec WALLET = LockSpec.of("wallet", 1).withFenced(true);
 
@@ -235,12 +236,9 @@ class FenceIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@EnumSource
-	@ExtendWith(OutputCaptureExtension.class)
+	@EnumSource(mode = Mode.MATCH_NONE, names = MODES_FOR_JTA)
 	@Tag("full")
-	void programThatKeepsItsLockNoticesNothingOfTheFence(PhysicalConnectionHandlingMode mode, CapturedOutput output)
-			throws Exception {
-		int logged = output.getOut().length();
+	void programThatKeepsItsLockNoticesNothingOfTheFence(PhysicalConnectionHandlingMode mode) throws Exception {
 		try (Comparison comparison = new Comparison(this.url, mode, settings())) {
 			List<String> all = new ArrayList<>();
 			for (Map.Entry<String, Runnable> program : comparison.programs().entrySet()) {
@@ -253,15 +251,33 @@ class FenceIntegrationTests {
 				}
 			}
 			assertThat(comparison.fenceStatements()).isPositive();
-			assertThat(all).contains("@PostUpdate");
-			if (mode.name().matches(".*_(HOLD|AFTER_TRANSACTION)")) {
-				assertThat(all).contains("commit", "rollback", "[new in version 1, audit in version 0]");
-				assertThat(output.getOut().substring(logged)).doesNotContain("returns the connection");
+			assertThat(all).contains("@PostUpdate", "commit", "rollback", "[new in version 1, audit in version 0]");
+		}
+	}
+
+	@ParameterizedTest
+	@EnumSource(mode = Mode.MATCH_ALL, names = MODES_FOR_JTA)
+	@Tag("full")
+	void modeThatReturnsTheConnectionBeforeTheCommitIsRefusedBeforeTheCodeRuns(PhysicalConnectionHandlingMode mode) {
+		try (Comparison comparison = new Comparison(this.url, mode, settings())) {
+			List<String> runs = new ArrayList<>();
+			for (int call = 0; call < 2; call++) {
+				assertThatIllegalStateException().isThrownBy(() -> comparison.lock(() -> runs.add("fenced"), true))
+					.withMessageContainingAll("Lock 'note' is fenced", "hibernate.connection.handling_mode");
 			}
-			else {
-				// These modes are meant for JTA, and break up a local transaction
-				assertThat(output.getOut().substring(logged)).containsOnlyOnce("returns the connection");
-			}
+			comparison.lock(() -> runs.add("plain"), false);
+			assertThat(runs).containsExactly("plain");
+		}
+	}
+
+	@Test
+	@Tag("full")
+	void modeThatHibernateIgnoresIsNotRefused() throws Exception {
+		try (Comparison comparison = new Comparison(this.url,
+				PhysicalConnectionHandlingMode.DELAYED_ACQUISITION_AND_RELEASE_AFTER_STATEMENT, settings(), false)) {
+			assertThat(comparison.run(comparison.programs().get("update"), true, false)).contains("failure: none",
+					"[new in version 1]");
+			assertThat(comparison.fenceStatements()).isPositive();
 		}
 	}
 
