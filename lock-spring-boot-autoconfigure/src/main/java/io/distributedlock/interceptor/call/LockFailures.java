@@ -12,6 +12,7 @@ import io.distributedlock.LockFailureListener;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.OnContention;
 import io.distributedlock.internal.Warnings;
 import org.aopalliance.intercept.MethodInvocation;
@@ -95,6 +96,12 @@ final class LockFailures {
 		return switch (call.method().onStoreFailure()) {
 			case THROW -> handleByDefault(reason, invocation, definition);
 			case SKIP -> {
+				// The engine reports an outage, but leaves a refusal to its caller
+				if (!(reason instanceof LockStoreUnavailableException)) {
+					String method = LockedMethod.describe(invocation.getMethod());
+					this.warnings.warn(logger, "%s is skipped for as long as the store refuses its lock: %s"
+						.formatted(method, reason.getMessage()), method);
+				}
 				notifyListeners(definition, invocation, reason, Outcome.SKIPPED);
 				yield call.method().result().empty();
 			}

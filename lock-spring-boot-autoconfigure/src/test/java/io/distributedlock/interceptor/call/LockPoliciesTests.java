@@ -118,6 +118,18 @@ class LockPoliciesTests {
 	}
 
 	@Test
+	void skipDoesNotHideThatTheStoreRefusesTheLock(CapturedOutput output) {
+		this.locks.fail(UNAVAILABLE);
+		this.orders.skipWithoutStore();
+		assertThat(output).doesNotContain("is skipped");
+		this.locks.fail(REFUSED);
+		this.orders.skipWithoutStore();
+		this.orders.skipWithoutStore();
+		assertThat(output).containsOnlyOnce(
+				"Orders.skipWithoutStore() is skipped for as long as the store refuses its lock: no permission");
+	}
+
+	@Test
 	void contentionIsThrownEvenIfStoreFailuresAreSkipped() {
 		this.locks.holdElsewhere("job");
 		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> this.orders.skipWithoutStore());
