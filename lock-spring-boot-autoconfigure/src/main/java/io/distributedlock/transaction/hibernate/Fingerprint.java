@@ -104,7 +104,7 @@ final class Fingerprint {
 		}
 	}
 
-	private record Copy(Type type, Object value, @Nullable Object column) {
+	private record Copy(Type type, @Nullable Object value, @Nullable Object column) {
 
 		boolean matches(Value other) {
 			return this.type.equals(other.type()) && (this.type.isEqual(this.value, other.value(), other.factory())

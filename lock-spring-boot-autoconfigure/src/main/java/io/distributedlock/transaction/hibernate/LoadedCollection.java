@@ -77,8 +77,10 @@ final class LoadedCollection {
 	}
 
 	static @Nullable PersistentCollection<?> wrapper(SessionImplementor session, @Nullable Object value) {
-		return (value instanceof PersistentCollection<?> collection) ? collection
-				: session.getPersistenceContextInternal().getCollectionHolder(value);
+		if (value instanceof PersistentCollection<?> collection) {
+			return collection;
+		}
+		return (value != null) ? session.getPersistenceContextInternal().getCollectionHolder(value) : null;
 	}
 
 	static CollectionKey key(CollectionEntry entry) {
