@@ -45,12 +45,8 @@ record AcquiredCall(Acquisition acquisition, @Nullable LockedSection section, bo
 	}
 
 	@Override
-	public void warnOfVersion() {
-		this.reports.reportWithoutRefusing(this.acquisition,
-				"the locked code has changed an entity that a reload had given the version of another writer, inside "
-						+ "the caller's transaction. Optimistic locking does not protect a check that the caller has made "
-						+ "before the lock. Make the check inside the lock, or set "
-						+ "'distributed-lock.transaction.reload-entities' to false.");
+	public void warn(String problem) {
+		this.reports.reportWithoutRefusing(this.acquisition, problem);
 	}
 
 	@Override

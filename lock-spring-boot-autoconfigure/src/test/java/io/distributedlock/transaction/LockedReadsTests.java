@@ -214,6 +214,18 @@ class LockedReadsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void queryThatReturnsSeveralEntitiesKeepsItsFilter() {
+		String small = "select b from Basket b join fetch b.lines l where l.amount < 2";
+		commit("insert into Basket (id, total) values (2, 0); insert into Line (id, amount, basket_id) values (3, 1, 2), (4, 7, 2)");
+		inTransaction(() -> {
+			baskets(small).getResultList();
+			inLock(() -> baskets(small).getResultList()
+				.forEach((basket) -> basket.lines.forEach((line) -> line.amount += 10)));
+		});
+		assertThat(column("select amount from Line order by id")).containsExactly("11", "2", "11", "7");
+	}
+
+	@Test
 	void filterOfAQueryLeavesACurrentCollectionWhole() {
 		inTransaction(() -> {
 			Hibernate.initialize(this.entities.find(Basket.class, 1L).lines);

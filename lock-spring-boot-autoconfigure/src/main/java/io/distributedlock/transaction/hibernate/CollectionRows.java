@@ -8,7 +8,6 @@ import java.util.Objects;
 import java.util.Set;
 
 import org.hibernate.engine.spi.SessionFactoryImplementor;
-import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.metamodel.mapping.ModelPart;
 import org.hibernate.persister.collection.CollectionPersister;
 import org.hibernate.type.Type;
@@ -68,8 +67,7 @@ record CollectionRows(Map<Row, Integer> counts) {
 	 * Return whether the database has these rows, perhaps in the form of their columns.
 	 * @param only whether it must have no others
 	 */
-	boolean areIn(CollectionRows stored, boolean only, SessionImplementor session) {
-		StoredForm form = new StoredForm(session, null, true);
+	boolean areIn(CollectionRows stored, boolean only, StoredForm form) {
 		Set<Row> unmatched = stored.without(this).counts.keySet();
 		return (!only || size() == stored.size()) && without(stored).counts.keySet()
 			.stream()

@@ -149,7 +149,7 @@ final class LoadedCollection {
 
 	private boolean areIn(CollectionRows rows, boolean only, LoadedEntity owner) {
 		LoadedCollection stored = owner.load(this.type);
-		return stored == null || rows.areIn(stored.storedRows(), only, this.session);
+		return stored == null || rows.areIn(stored.storedRows(), only, new StoredForm(this.session, null, true));
 	}
 
 	/**
@@ -205,7 +205,7 @@ final class LoadedCollection {
 	 */
 	private void offer(PersistentCollection<?> current) {
 		boolean ofValues = !elementType().isAssociationType() && !(current instanceof PersistentIdentifierBag<?>);
-		boolean same = ofValues ? storedRows().areIn(rows(current), true, this.session)
+		boolean same = ofValues ? storedRows().areIn(rows(current), true, new StoredForm(this.session, null, false))
 				: content(current).equals(content(this.collection));
 		this.other = same ? null : current;
 	}
@@ -228,6 +228,10 @@ final class LoadedCollection {
 				offer(spare);
 			}
 		};
+	}
+
+	boolean wasComplete() {
+		return this.other == null && !this.filtered;
 	}
 
 	boolean wasReplaced() {

@@ -222,6 +222,10 @@ final class LoadedEntity {
 		return !this.attributeChanged && (this.changedCollections.isEmpty() || !isVersioned(this.persister));
 	}
 
+	boolean hasChangedAttribute() {
+		return this.attributeChanged;
+	}
+
 	/**
 	 * Return whether a type has optimistic locking, with or without a version column.
 	 */
@@ -418,6 +422,14 @@ final class LoadedEntity {
 		owners.stream()
 			.filter((owner) -> owner.unchangedCollections.stream().anyMatch(LoadedCollection::isArray))
 			.forEach(LoadedEntity::reloadRow);
+	}
+
+	/**
+	 * Return whether a reload has found just the elements that the collections had.
+	 */
+	boolean hadAllElements() {
+		return this.changedCollections.isEmpty()
+				&& this.unchangedCollections.stream().allMatch(LoadedCollection::wasComplete);
 	}
 
 	Stream<LoadedCollection> replacedCollections() {

@@ -63,10 +63,10 @@ public interface LockedCall {
 	void report(String problem);
 
 	/**
-	 * Warn that the locked code has changed an entity whose version a reload had advanced
-	 * inside the caller's transaction.
+	 * Report old data without ever refusing the lock.
+	 * @param problem the cause and its remedy, without data that varies from call to call
 	 */
-	void warnOfVersion();
+	void warn(String problem);
 
 	/**
 	 * Warn that the thread takes many locks while its context has many entities.

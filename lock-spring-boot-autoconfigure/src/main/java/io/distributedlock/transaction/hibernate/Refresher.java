@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -21,6 +20,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Brings entities from before a lock up to date. How much it may change depends on the
  * {@link Reason}.
+ * <p>
+ * An application may have reports turned into refusals, and an upgrade must not make it
+ * fail. So what earlier releases did not look at is only ever a warning: optimistic
+ * locking without a version column, the loader of a queried entity that is not flat, and
+ * children that are reached through an outdated collection or through a query for an
+ * entity that is current already.
  */
 final class Refresher {
 
@@ -69,7 +74,7 @@ final class Refresher {
 			return;
 		}
 		try {
-			refresh(due, Reason.NAMED, null, code);
+			refresh(due, Reason.NAMED, null, code, true);
 		}
 		finally {
 			this.session.afterOperation(true);
@@ -88,9 +93,12 @@ final class Refresher {
 	void refreshRead(Collection<TrackedEntity> read, Set<TrackedEntity> locked, @Nullable Runnable query,
 			LockedCode code) {
 		read.forEach((entity) -> entity.askedBy(code));
-		refresh(read.stream()
+		List<TrackedEntity> due = read.stream()
 			.filter((entity) -> (entity.canBeNewerFor(code) || locked.contains(entity)) && isReloadable(entity, code))
-			.toList(), Reason.READ, query, code);
+			.toList();
+		boolean complete = refresh(due, Reason.READ, query, code,
+				query == null || due.stream().allMatch((entity) -> entity.inspect().isFlat()));
+		boolean refusable = query == null || (complete && due.size() == read.size());
 		Set<TrackedEntity> seen = new HashSet<>(read);
 		for (List<TrackedEntity> level = List.copyOf(read); !level.isEmpty();) {
 			level = level.stream()
@@ -99,7 +107,7 @@ final class Refresher {
 				.flatMap((element) -> Stream.ofNullable(this.entities.find(element)))
 				.filter((child) -> child.canBeNewerFor(code) && seen.add(child) && child.inspect().isReloadable())
 				.toList();
-			refresh(level, Reason.ELEMENT, query, code);
+			refusable &= refresh(level, Reason.ELEMENT, query, code, refusable);
 		}
 	}
 
@@ -109,25 +117,39 @@ final class Refresher {
 		LoadedEntity loaded = entity.inspect();
 		if (!loaded.isReloadable() && entity.changedBlindlyBy() == null && entity.lockMode() != LockMode.WRITE
 				&& !code.call().isUnderOtherLock()) {
-			code.call()
-				.report(("an entity of type %s was changed before the lock, and keeps its old data so that the change "
-						+ "is not dropped. If the lock protects this entity, change it only inside the lock.")
-					.formatted(entity.type().getEntityName()));
+			report(code, loaded.hasChangedAttribute() || !entity.lacksVersionColumn(),
+					("an entity of type %s was changed before the lock, and keeps its old data so that the change "
+							+ "is not dropped. If the lock protects this entity, change it only inside the lock.")
+						.formatted(entity.type().getEntityName()));
 		}
 		return loaded.isReloadable();
 	}
 
-	private void refresh(List<TrackedEntity> due, Reason reason, @Nullable Runnable query, LockedCode code) {
+	private static void report(LockedCode code, boolean refusable, String problem) {
+		if (refusable) {
+			code.call().report(problem);
+		}
+		else {
+			code.call().warn(problem);
+		}
+	}
+
+	/**
+	 * Refresh entities, and return whether their collections were current and whole.
+	 */
+	private boolean refresh(List<TrackedEntity> due, Reason reason, @Nullable Runnable query, LockedCode code,
+			boolean refusable) {
 		if (due.isEmpty()) {
-			return;
+			return true;
 		}
 		Map<EntityPersister, List<TrackedEntity>> byType = new LinkedHashMap<>();
 		due.forEach((entity) -> byType.computeIfAbsent(entity.type(), (type) -> new ArrayList<>()).add(entity));
-		Set<String> problems = new LinkedHashSet<>();
+		Map<TrackedEntity, String> problems = new LinkedHashMap<>();
+		List<LoadedEntity> refreshed = new ArrayList<>();
 		whileActive(() -> byType.values().forEach((group) -> this.tables.read(this.session, group.get(0), () -> {
 			Map<TrackedEntity, LoadedEntity> current = new LinkedHashMap<>();
 			boolean anyChanged = false;
-			for (Map.Entry<TrackedEntity, Boolean> each : compare(group, reason, problems).entrySet()) {
+			for (Map.Entry<TrackedEntity, Boolean> each : compare(group, reason, query != null, problems).entrySet()) {
 				TrackedEntity entity = each.getKey();
 				LoadedEntity before = entity.inspect();
 				if (!each.getValue() || reloadRow(entity, before, reason, problems)) {
@@ -144,11 +166,14 @@ final class Refresher {
 				current.keySet().forEach(TrackedEntity::managedAnew);
 			}
 			current.forEach((entity, before) -> entity.reloaded(before, code, this.entities.now()));
+			refreshed.addAll(current.values());
 			if (anyChanged) {
 				LoadedEntity.rehashSets(this.session);
 			}
 		})));
-		problems.forEach(code.call()::report);
+		problems.forEach((entity, problem) -> report(code,
+				refusable && !(reason == Reason.ELEMENT && entity.lacksVersionColumn()), problem));
+		return refreshed.stream().allMatch(LoadedEntity::hadAllElements);
 	}
 
 	private void whileActive(Runnable action) {
@@ -179,7 +204,8 @@ final class Refresher {
 	 * their rows, unless to reload is as cheap and cannot hurt.
 	 * @return these entities, each with whether its row must be reloaded
 	 */
-	private Map<TrackedEntity, Boolean> compare(List<TrackedEntity> group, Reason reason, Set<String> problems) {
+	private Map<TrackedEntity, Boolean> compare(List<TrackedEntity> group, Reason reason, boolean queried,
+			Map<TrackedEntity, String> problems) {
 		TrackedEntity first = group.get(0);
 		if (group.size() == 1 && (reason == Reason.READ || (reason == Reason.NAMED && first.inspect().isFlat()))
 				&& !LoadedEntity.hasTransientFields(first.instance().getClass())) {
@@ -193,13 +219,16 @@ final class Refresher {
 				LoadedEntity row = rows.get(entity.type(), entity.entry().getId());
 				if (reason == Reason.ELEMENT && row != null && entity.isVersioned()
 						&& loaded.wouldUndoChangeIn(row, null)) {
-					problems.add(("an entity of type %s was read before the lock, and another writer has changed it "
-							+ "since. Find it by its id inside the lock.")
-						.formatted(entity.type().getEntityName()));
+					problems.put(entity,
+							("an entity of type %s was read before the lock, and another writer has changed it "
+									+ "since. Find it by its id inside the lock.")
+								.formatted(entity.type().getEntityName()));
 				}
 				else if (reason != Reason.NAMED
 						|| (row != null && loaded.hasElementsOf(row) && !loaded.differsInSettableEmbeddable(row))) {
-					selected.put(entity, row == null || !loaded.hasValuesOf(row));
+					// A repeated query fills a collection only after the row was reloaded
+					selected.put(entity, row == null || !loaded.hasValuesOf(row)
+							|| (queried && reason == Reason.READ && !loaded.hasElementsOf(row)));
 				}
 			}
 		}
@@ -209,15 +238,16 @@ final class Refresher {
 	/**
 	 * Reload the row of an entity, and return whether that was possible.
 	 */
-	private boolean reloadRow(TrackedEntity entity, LoadedEntity before, Reason reason, Set<String> problems) {
+	private boolean reloadRow(TrackedEntity entity, LoadedEntity before, Reason reason,
+			Map<TrackedEntity, String> problems) {
 		boolean found;
 		try {
 			found = before.reloadRow();
 		}
 		catch (UnsupportedOperationException ex) {
-			problems
-				.add("Hibernate cannot reload entities of type %s with their loader. Read them only inside the lock."
-					.formatted(entity.type().getEntityName()));
+			problems.put(entity,
+					"Hibernate cannot reload entities of type %s with their loader. Read them only inside the lock."
+						.formatted(entity.type().getEntityName()));
 			return false;
 		}
 		finally {

@@ -20,6 +20,7 @@ import java.util.Calendar;
 import java.util.Date;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
@@ -44,6 +45,8 @@ import org.springframework.util.ConcurrentReferenceHashMap;
  * @param inDoubt the answer for values that cannot be compared
  */
 record StoredForm(SessionImplementor session, @Nullable String table, boolean inDoubt) {
+
+	private static final int MILLIS = 3;
 
 	private static final int NANOS = 9;
 
@@ -75,6 +78,10 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 					|| (text.equalsIgnoreCase(other) && column.get().name().equals("uuid"))
 					|| (isSameJson(text, other) && column.get().name().startsWith("json"));
 		}
+		if (written instanceof Object[] all && stored instanceof Object[] others) {
+			return all.length == others.length && IntStream.range(0, all.length)
+				.allMatch((i) -> Objects.deepEquals(all[i], others[i]) || isRoundedTime(all[i], others[i]));
+		}
 		BigDecimal exact = decimal(written);
 		BigDecimal rounded = decimal(stored);
 		if (exact == null || rounded == null) {
@@ -90,10 +97,32 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 					|| (number.doubleValue() == rounded.doubleValue()
 							&& column.get().name().matches("double.*|float8"));
 		}
-		// Drivers drop fractions of a second, too, whatever the column can hold
-		return IntStream.rangeClosed(0, NANOS).anyMatch((digits) -> isRounded(exact, rounded, digits))
-				|| (written instanceof LocalDateTime time && time.toLocalDate().atStartOfDay().equals(stored)
-						&& column.get().type() == Types.DATE);
+		if (isRoundedFrom(MILLIS, exact, rounded)
+				|| (isStartOfDay(written, stored) && column.get().type() == Types.DATE)) {
+			return true;
+		}
+		// Some drivers drop the fraction of a second, whatever the column can hold
+		return isRoundedFrom(0, exact, rounded)
+				&& ((this.inDoubt && !(written instanceof Duration)) || column.get().roundsTime(exact, rounded));
+	}
+
+	private static boolean isRoundedTime(@Nullable Object written, @Nullable Object stored) {
+		BigDecimal exact = (written instanceof Number) ? null : decimal(written);
+		BigDecimal rounded = decimal(stored);
+		return exact != null && rounded != null && isRoundedFrom(MILLIS, exact, rounded);
+	}
+
+	@SuppressWarnings("JavaUtilDate")
+	private static boolean isStartOfDay(Object written, Object stored) {
+		if (written instanceof Date time && stored instanceof Date day) {
+			return isStartOfDay(new Timestamp(time.getTime()).toLocalDateTime(),
+					new Timestamp(day.getTime()).toLocalDateTime());
+		}
+		return written instanceof LocalDateTime time && time.toLocalDate().atStartOfDay().equals(stored);
+	}
+
+	private static boolean isRoundedFrom(int fewestDigits, BigDecimal exact, BigDecimal rounded) {
+		return IntStream.rangeClosed(fewestDigits, NANOS).anyMatch((digits) -> isRounded(exact, rounded, digits));
 	}
 
 	private static boolean isRounded(BigDecimal exact, BigDecimal rounded, int digits) {
@@ -116,7 +145,7 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 	 * Return a number, or the seconds of a time, or null for any other value.
 	 */
 	@SuppressWarnings("JavaUtilDate")
-	private static @Nullable BigDecimal decimal(Object value) {
+	private static @Nullable BigDecimal decimal(@Nullable Object value) {
 		if (value instanceof Number number) {
 			return Double.isFinite(number.doubleValue()) ? new BigDecimal(number.toString()) : null;
 		}
@@ -172,6 +201,11 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 
 		boolean isPadded() {
 			return this.type == Types.CHAR || this.type == Types.NCHAR;
+		}
+
+		boolean roundsTime(BigDecimal exact, BigDecimal rounded) {
+			// A column of integers counts the nanoseconds of a duration
+			return this.scale != 0 && isRounded(exact, rounded, Math.max(this.scale, 0));
 		}
 
 		boolean isSinglePrecision() {

@@ -88,6 +88,13 @@ final class TrackedEntity {
 		return LoadedEntity.isVersioned(type());
 	}
 
+	/**
+	 * Return whether the entity has optimistic locking, but no column for it.
+	 */
+	boolean lacksVersionColumn() {
+		return isVersioned() && !type().isVersioned();
+	}
+
 	LockMode lockMode() {
 		return this.entry.getLockMode();
 	}
@@ -146,7 +153,11 @@ final class TrackedEntity {
 			this.changedByCaller = true;
 		}
 		else if (this.versionSeenBy != null && this.versionSeenBy.isInCallersTransaction()) {
-			this.versionSeenBy.call().warnOfVersion();
+			this.versionSeenBy.call()
+				.warn("the locked code has changed an entity that a reload had given the version of another writer, "
+						+ "inside the caller's transaction. Optimistic locking does not protect a check that the caller "
+						+ "has made before the lock. Make the check inside the lock, or set "
+						+ "'distributed-lock.transaction.reload-entities' to false.");
 		}
 		if (code != null && needsGuardIn(code)) {
 			this.changedBlindlyBy = code.call();
