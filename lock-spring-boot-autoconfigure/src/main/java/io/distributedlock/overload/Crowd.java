@@ -101,6 +101,7 @@ final class Crowd {
 	 */
 	synchronized boolean add(Caller caller, long now) {
 		this.callers.add(caller);
+		this.timeouts.waits(caller);
 		seat(caller, now);
 		if (this.callers.size() < this.half) {
 			return false;
@@ -131,7 +132,7 @@ final class Crowd {
 			this.timeouts.failed(caller, obstacle, now);
 		}
 		else {
-			this.timeouts.granted(caller, this.callers, now);
+			this.timeouts.granted(caller, now);
 		}
 	}
 

@@ -1,17 +1,21 @@
 package io.distributedlock.overload;
 
 import java.util.ArrayDeque;
-import java.util.Collection;
 import java.util.Deque;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 
 import io.distributedlock.watch.Obstacle;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The callers that have lately used up their wait time, by cause: the outage, or one busy
  * key. Guarded by the {@link Crowd}.
+ * <p>
+ * A wait that was spent partly in a queue and partly in an outage counts for neither,
+ * because a new caller that meets only one of the two may well be served.
  */
 final class Timeouts {
 
@@ -24,9 +28,12 @@ final class Timeouts {
 	 */
 	private final Map<Cause, Long> longest = new HashMap<>();
 
-	private final Map<Cause, Long> lastGrants = new HashMap<>();
-
 	private final Map<Obstacle, Integer> counts = new EnumMap<>(Obstacle.class);
+
+	/**
+	 * The keys for which callers wait.
+	 */
+	private final Map<String, Line> lines = new HashMap<>();
 
 	/**
 	 * Create an instance.
@@ -46,11 +53,32 @@ final class Timeouts {
 	}
 
 	/**
-	 * Record a wait that has ended without the lock, if its time was used up.
+	 * Record that a caller waits. Either {@link #failed} or {@link #granted} must follow.
+	 */
+	void waits(Caller caller) {
+		this.lines.computeIfAbsent(caller.key(), (key) -> new Line()).waiters++;
+	}
+
+	private Line leave(Caller caller) {
+		Line line = Objects.requireNonNull(this.lines.get(caller.key()));
+		line.waiters--;
+		if (line.waiters == 0) {
+			this.lines.remove(caller.key());
+		}
+		return line;
+	}
+
+	/**
+	 * Record a wait that has ended without the lock, if one cause has used up its time.
 	 */
 	void failed(Caller caller, Obstacle obstacle, long now) {
+		Line line = leave(caller);
+		if (obstacle == Obstacle.OUTAGE) {
+			line.lastOutage = now;
+		}
+		Long otherCause = (obstacle == Obstacle.OUTAGE) ? line.lastGrant : line.lastOutage;
 		long waited = now - caller.startedAt();
-		if (waited >= caller.waitTime()) {
+		if (waited >= caller.waitTime() && (otherCause == null || now - otherCause >= waited)) {
 			if (this.recent.size() >= this.limit) {
 				this.recent.removeFirst();
 			}
@@ -63,20 +91,17 @@ final class Timeouts {
 	/**
 	 * Forget the time-outs of a key if its lock serves its waiters again: this caller had
 	 * time to spare, and at the pace of the last two grants the others will, too.
-	 * @param others the callers that still wait, for any key
 	 */
-	void granted(Caller caller, Collection<Caller> others, long now) {
-		if (this.recent.isEmpty()) {
+	void granted(Caller caller, long now) {
+		Line line = leave(caller);
+		Long previous = line.lastGrant;
+		line.lastGrant = now;
+		if (previous == null || this.recent.isEmpty()) {
 			return;
 		}
 		update(now);
 		Cause cause = Cause.of(Obstacle.BUSY_LOCK, caller);
-		Long previous = this.longest.containsKey(cause) ? this.lastGrants.put(cause, now) : null;
-		if (previous == null) {
-			return;
-		}
-		long behind = others.stream().filter((each) -> each.key().equals(caller.key())).count();
-		long needed = Math.max(now - caller.startedAt(), behind * (now - previous));
+		long needed = Math.max(now - caller.startedAt(), line.waiters * (now - previous));
 		if (this.recent
 			.removeIf((each) -> each.cause().equals(cause) && needed < each.waitTime() - each.waitTime() / 4)) {
 			update(now);
@@ -94,7 +119,6 @@ final class Timeouts {
 			this.longest.merge(each.cause(), each.waitTime(), Math::max);
 			this.counts.merge(each.cause().obstacle(), 1, Integer::sum);
 		}
-		this.lastGrants.keySet().retainAll(this.longest.keySet());
 	}
 
 	/**
@@ -107,6 +131,19 @@ final class Timeouts {
 
 	int count(Obstacle obstacle) {
 		return this.counts.getOrDefault(obstacle, 0);
+	}
+
+	/**
+	 * The callers that wait for one key, and when one of them last left for a reason.
+	 */
+	private static final class Line {
+
+		int waiters;
+
+		@Nullable Long lastGrant;
+
+		@Nullable Long lastOutage;
+
 	}
 
 	private record Cause(Obstacle obstacle, String key) {

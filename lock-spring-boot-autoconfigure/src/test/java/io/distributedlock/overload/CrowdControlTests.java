@@ -129,6 +129,26 @@ class CrowdControlTests {
 		assertThat(counts.refused + counts.timedOut).isZero();
 	}
 
+	/**
+	 * The queue and the failover each take less than the wait time, but more together.
+	 */
+	@ParameterizedTest
+	@CsvSource({ "1,75,3000", "1,50,4500", "1,100,3000", "4,250,4000" })
+	void failoverThatTimesOutAStableQueueCostsNoFurtherCalls(int keys, int work, int pause) {
+		Counts counts = server(40).closedLoop(0, 30_000, 70, 5, new Call("stock", keys, work, WAIT, false))
+			.outage(6_000, 6_000 + pause)
+			.runUntil(40_000);
+		assertThat(counts.timedOut).isGreaterThanOrEqualTo(10);
+		assertThat(counts.refused).isZero();
+	}
+
+	@Test
+	void longOutageBehindAStableQueueLeavesThreadsFree() {
+		SimulatedServer server = server(40).closedLoop(0, 30_000, 70, 200, hot(75, false)).outage(6_000, 30_000);
+		server.runUntil(6_000 + 2 * WAIT);
+		assertThat(server.runUntil(29_999).longestWaitForThread).isLessThanOrEqualTo(PROMPT);
+	}
+
 	@Test
 	void callersThatWouldSkipAreNotRefusedWhileTheyGetTheirLock(CapturedOutput output) {
 		Counts counts = server(40).openLoop(0, 30_000, 25, hot(100, false)).runUntil(30_000);
