@@ -58,8 +58,9 @@ final class Retry {
 	private final Map<String, JobRun> open = new LinkedHashMap<>();
 
 	/**
-	 * The keys that were refused since the last execution began. Only they are a reason
-	 * for another one. The other open keys are watched for the sake of the warning.
+	 * The keys that were refused since the last execution began, not counting one that
+	 * threw before it ran a job. Only they are a reason for another execution. The other
+	 * open keys are watched for the sake of the warning.
 	 */
 	private final Set<String> fresh = new HashSet<>();
 
@@ -179,7 +180,6 @@ final class Retry {
 	private void repeat() {
 		Firing next;
 		synchronized (this) {
-			this.fresh.clear();
 			this.firing = this.firing.nextRound();
 			next = this.firing;
 		}
@@ -195,11 +195,26 @@ final class Retry {
 	}
 
 	private void execute(Firing next) {
+		long runs = this.attempts.runs();
+		Set<String> refused;
+		synchronized (this) {
+			refused = freshKeys();
+			this.fresh.clear();
+		}
 		try {
 			// The scheduler may have been busy meanwhile
 			if (!givesUp(false)) {
 				this.task.execute(next);
 			}
+		}
+		catch (RuntimeException ex) {
+			// The same outage may have hit the task's own code, such as its query
+			if (this.attempts.runs() == runs) {
+				synchronized (this) {
+					this.fresh.addAll(refused);
+				}
+			}
+			throw ex;
 		}
 		finally {
 			this.repeating = false;

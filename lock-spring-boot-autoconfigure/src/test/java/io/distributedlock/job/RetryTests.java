@@ -151,6 +151,19 @@ class RetryTests {
 		assertThat(this.runs).containsExactly("a", "b", "c");
 	}
 
+	@Tag("full")
+	@Test
+	void repetitionThatThrowsBeforeItRunsAJobIsTriedAgain() {
+		ManualScheduler scheduler = failAtSix("loop");
+		loop(0, (work) -> {
+			throw new IllegalStateException("The database is still down");
+		});
+		assertThatExceptionOfType(IllegalStateException.class).isThrownBy(awaitRetry(scheduler, "loop")::fire);
+		loop(0, (work) -> List.of("a", "b", "c").forEach(work::bill));
+		awaitRetry(scheduler, "loop").fire();
+		assertThat(this.runs).containsExactly("a", "b", "c");
+	}
+
 	@Test
 	void methodReferenceToAJobIsTriedAgain() {
 		this.tasksInCode = (registrar, work) -> {
