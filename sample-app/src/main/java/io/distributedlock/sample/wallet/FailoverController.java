@@ -56,7 +56,7 @@ class FailoverController implements DisposableBean {
 	}
 
 	private void depositElsewhere(int amount, boolean fenced) {
-		this.elsewhere.execute(LockSpec.of("wallet").withFenced(fenced), (lease) -> {
+		this.elsewhere.execute(LockSpec.of(fenced ? "wallet" : "unfenced-wallet").withFenced(fenced), (lease) -> {
 			this.wallet.add(amount, lease::ensureHeld);
 			return amount;
 		});
