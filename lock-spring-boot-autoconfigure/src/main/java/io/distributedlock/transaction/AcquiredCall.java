@@ -45,7 +45,7 @@ record AcquiredCall(Acquisition acquisition, @Nullable LockedSection section, bo
 	}
 
 	@Override
-	public void warn(String problem) {
+	public void reportWithoutRefusing(String problem) {
 		this.reports.reportWithoutRefusing(this.acquisition, problem);
 	}
 

@@ -66,7 +66,7 @@ public interface LockedCall {
 	 * Report old data without ever refusing the lock.
 	 * @param problem the cause and its remedy, without data that varies from call to call
 	 */
-	void warn(String problem);
+	void reportWithoutRefusing(String problem);
 
 	/**
 	 * Warn that the thread takes many locks while its context has many entities.

@@ -130,7 +130,7 @@ final class Refresher {
 			code.call().report(problem);
 		}
 		else {
-			code.call().warn(problem);
+			code.call().reportWithoutRefusing(problem);
 		}
 	}
 

@@ -154,10 +154,11 @@ final class TrackedEntity {
 		}
 		else if (this.versionSeenBy != null && this.versionSeenBy.isInCallersTransaction()) {
 			this.versionSeenBy.call()
-				.warn("the locked code has changed an entity that a reload had given the version of another writer, "
-						+ "inside the caller's transaction. Optimistic locking does not protect a check that the caller "
-						+ "has made before the lock. Make the check inside the lock, or set "
-						+ "'distributed-lock.transaction.reload-entities' to false.");
+				.reportWithoutRefusing(
+						"the locked code has changed an entity that a reload had given the version of another writer, "
+								+ "inside the caller's transaction. Optimistic locking does not protect a check that the caller "
+								+ "has made before the lock. Make the check inside the lock, or set "
+								+ "'distributed-lock.transaction.reload-entities' to false.");
 		}
 		if (code != null && needsGuardIn(code)) {
 			this.changedBlindlyBy = code.call();
