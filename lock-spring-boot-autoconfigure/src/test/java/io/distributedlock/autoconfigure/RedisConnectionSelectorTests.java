@@ -45,6 +45,7 @@ import static org.mockito.Mockito.mock;
 /**
  * Tests for {@link RedisConnectionSelector}.
  */
+@Tag("full")
 class RedisConnectionSelectorTests {
 
 	private static final Supplier<LettuceConnectionFactory> LETTUCE = () -> new LettuceConnectionFactory("127.0.0.1",
@@ -122,7 +123,6 @@ class RedisConnectionSelectorTests {
 	}
 
 	@Test
-	@Tag("full")
 	void withoutAPrimaryOneUsesTheConfiguredAddress() {
 		this.bootRunner.withBean("sessions", LettuceConnectionFactory.class, LETTUCE)
 			.withBean("cache", LettuceConnectionFactory.class, LETTUCE)
@@ -133,7 +133,6 @@ class RedisConnectionSelectorTests {
 	@ParameterizedTest
 	@ValueSource(strings = { "spring.application.name=shop", "spring.data.redis.repositories.enabled=false",
 			"spring.data.redis.timeout=2s", "spring.data.redis.password=secret" })
-	@Tag("full")
 	void withoutAPrimaryOneAndWithoutAddressExplainsHowToChoose(String property) {
 		this.withoutAddress.withPropertyValues(property)
 			.withBean("sessions", LettuceConnectionFactory.class, LETTUCE)
@@ -156,7 +155,6 @@ class RedisConnectionSelectorTests {
 	}
 
 	@Test
-	@Tag("full")
 	void besideAnotherClientWithoutAddressTellsToSetIt() {
 		this.withoutAddress.withPropertyValues("spring.data.redis.timeout=2s")
 			.withBean("redisson", RedisConnectionFactory.class, () -> mock(RedisConnectionFactory.class))

@@ -3,6 +3,7 @@ package io.distributedlock.autoconfigure;
 import java.util.List;
 
 import io.distributedlock.test.TestLocksAutoConfiguration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,6 +35,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for {@link RedisSideEffects}, {@link RedisUse} and {@link JedisClientDefault}.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
 class RedisSideEffectsTests {
 
 	private static final String HEALTH = "redisHealthContributor";

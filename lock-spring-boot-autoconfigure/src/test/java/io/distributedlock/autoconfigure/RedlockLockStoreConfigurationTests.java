@@ -32,6 +32,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests for {@link RedlockLockStoreConfiguration}.
  */
+@Tag("full")
 class RedlockLockStoreConfigurationTests {
 
 	private static final String NODES = "distributed-lock.redlock.nodes=redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3";
@@ -98,7 +99,6 @@ class RedlockLockStoreConfigurationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void nodesMayHaveUsersPasswordsAndTlsOfTheirOwn() {
 		this.contextRunner.withPropertyValues("distributed-lock.redlock.nodes[0]=redis://me:s%40fe@one/2",
 				"distributed-lock.redlock.nodes[1].uri=rediss://two:7000",

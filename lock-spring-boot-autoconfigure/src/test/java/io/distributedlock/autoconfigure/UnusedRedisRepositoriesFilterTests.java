@@ -20,6 +20,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for {@link UnusedRedisRepositoriesFilter}.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
 class UnusedRedisRepositoriesFilterTests {
 
 	private static final String MESSAGE = "Could not safely identify store assignment";
@@ -34,7 +35,6 @@ class UnusedRedisRepositoriesFilterTests {
 	}
 
 	@Test
-	@Tag("full")
 	void repositoriesOfRedisStay(CapturedOutput output) {
 		try (ConfigurableApplicationContext context = run(
 				io.distributedlock.autoconfigure.repositories.mixed.Application.class)) {

@@ -784,6 +784,7 @@ class LockTemplateTests {
 	}
 
 	@Test
+	@Tag("full")
 	void twoThreadsWithTwoLocksInOppositeOrderNeverDeadlock() throws Exception {
 		LockSpec a = LockSpec.of("a").withWaitTime(Duration.ofSeconds(20));
 		LockSpec b = LockSpec.of("b").withWaitTime(Duration.ofSeconds(20));

@@ -60,6 +60,7 @@ import static org.awaitility.Awaitility.await;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Timeout(120)
+@Tag("full")
 class RetryTests {
 
 	private static final Instant SIX = Instant.parse("2026-01-01T06:00:00Z");
@@ -151,7 +152,6 @@ class RetryTests {
 		assertThat(this.runs).containsExactly("a", "b", "c");
 	}
 
-	@Tag("full")
 	@Test
 	void repetitionThatThrowsBeforeItRunsAJobIsTriedAgain() {
 		ManualScheduler scheduler = failAtSix("loop");
@@ -252,7 +252,6 @@ class RetryTests {
 	}
 
 	@Test
-	@Tag("full")
 	void retryEndsWithTheGracePeriod(CapturedOutput output) {
 		failAtSix("daily", "distributed-lock.job-grace-period=1ms");
 		patiently().until(() -> output.toString().contains("'distributed-lock.job-grace-period' is over"));
@@ -287,7 +286,6 @@ class RetryTests {
 		assertThat(scheduler.entries).hasSize(turnedOff.entries.size() + 1).hasSize(ANNOTATED + 1);
 	}
 
-	@Tag("full")
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
 	void twoInstancesRunEachTenantOnceThoughTheStoreComesBackEmpty(boolean reactive) {
@@ -338,7 +336,6 @@ class RetryTests {
 			.containsOnly("succeeded"));
 	}
 
-	@Tag("full")
 	@Test
 	void retryLeavesOutKeysThatWereClaimedOrBusyThoughTheStoreForgetsThem() {
 		ManualScheduler first = start();
@@ -362,7 +359,6 @@ class RetryTests {
 		assertThat(this.runs).containsExactly("a", "c");
 	}
 
-	@Tag("full")
 	@Test
 	void taskIsNotRepeatedWhileTheRecordsOfAnotherInstanceAreMissing(CapturedOutput output) {
 		ManualScheduler first = start();
@@ -386,7 +382,6 @@ class RetryTests {
 		assertThat(retries(second)).isEmpty();
 	}
 
-	@Tag("full")
 	@Test
 	void refusedKeyThatAnotherInstanceHasHeldIsNotRunButReported(CapturedOutput output) {
 		ManualScheduler scheduler = failAtSix("loop");
@@ -403,7 +398,6 @@ class RetryTests {
 		assertThat(this.runs).containsExactly("b", "c");
 	}
 
-	@Tag("full")
 	@Test
 	void gracePeriodBeginsWhenTheTaskEndsAndAgainAfterARepetitionThatRanAKey() {
 		ManualScheduler scheduler = start();
@@ -423,7 +417,6 @@ class RetryTests {
 		assertThat(this.runs).containsExactly("c", "a", "b");
 	}
 
-	@Tag("full")
 	@Test
 	void warningCountsAllKeysThatAreGivenUp(CapturedOutput output) {
 		ManualScheduler scheduler = start();
@@ -441,7 +434,6 @@ class RetryTests {
 		assertThat(output).containsOnlyOnce("is not tried again");
 	}
 
-	@Tag("full")
 	@ParameterizedTest
 	@ValueSource(strings = { "daily", "async", "reactive" })
 	void outcomeIsWrittenWhenTheStoreAnswersAgain(String job, CapturedOutput output) {
@@ -455,7 +447,6 @@ class RetryTests {
 		assertThat(output).doesNotContain("was not recorded");
 	}
 
-	@Tag("full")
 	@Test
 	void outcomeIsGivenUpWhenTheLeaseWouldHaveEnded(CapturedOutput output) {
 		ManualScheduler scheduler = start("distributed-lock.ttl=10m");
@@ -467,7 +458,6 @@ class RetryTests {
 		patiently().untilAsserted(() -> assertThat(output).contains("The end of job 'daily' was not recorded"));
 	}
 
-	@Tag("full")
 	@Test
 	void lateOutcomeLeavesTheRecordOfALaterRun() {
 		JobStore store = new JobStore(this.memory, this.memory.jobRecords(), "job", Duration.ofMinutes(1), () -> true);

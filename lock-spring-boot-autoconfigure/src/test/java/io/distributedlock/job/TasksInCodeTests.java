@@ -60,6 +60,7 @@ import static org.awaitility.Awaitility.await;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Timeout(120)
+@Tag("full")
 class TasksInCodeTests {
 
 	private static final Instant SIX = Instant.parse("2026-01-01T06:00:00Z");
@@ -85,7 +86,6 @@ class TasksInCodeTests {
 
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
-	@Tag("full")
 	void otherTasksReachTheSchedulerAsTheyDoWithoutJobs(boolean withJobs) {
 		List<Runnable> received = new ArrayList<>();
 		ThreadPoolTaskScheduler scheduler = new RecordingScheduler(received);
@@ -203,7 +203,6 @@ class TasksInCodeTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "one thread", "pool", "thread for each task" })
-	@Tag("full")
 	void eachTenantRunsOnceWithItsOwnTaskOrInALoop(String kind, CapturedOutput output) {
 		for (int calls : List.of(7, 14)) {
 			start(scheduler(kind), (tasks, billing) -> {
@@ -226,7 +225,6 @@ class TasksInCodeTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "one thread", "pool", "thread for each task" })
-	@Tag("full")
 	void tasksWithAnIntervalRunOnce(String kind, CapturedOutput output) {
 		for (int calls : List.of(2, 4)) {
 			TaskScheduler scheduler = scheduler(kind);

@@ -53,6 +53,7 @@ class ClusterContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class Store extends AbstractLockStoreContract {
 
 		@Override
@@ -145,7 +146,6 @@ class ClusterContractIntegrationTests {
 	}
 
 	@Nested
-	@Tag("full")
 	class Once extends AbstractOnceContract {
 
 		@Override

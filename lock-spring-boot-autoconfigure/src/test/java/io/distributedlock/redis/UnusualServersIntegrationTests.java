@@ -52,6 +52,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Timeout(120)
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
 class UnusualServersIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k");
@@ -68,7 +69,6 @@ class UnusualServersIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void slowRepliesWithinTheResponseTimeoutKeepTheirConnection() {
 		RedisServerProcess redis = server();
 		FaultProxy network = closing(new FaultProxy(redis));
@@ -86,7 +86,6 @@ class UnusualServersIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void longWaitForAReplicaIsSplitSoThatTheConnectionIsNeverSilent() {
 		RedisServerProcess primary = server("--repl-diskless-sync", "no");
 		RedisServerProcess replica = server("--replicaof", primary.host(), Integer.toString(primary.port()));
@@ -137,7 +136,6 @@ class UnusualServersIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void callerWaitsWhileAClusterIsDownAndStillAllowsReads() {
 		RedisClusterProcess cluster = closing(RedisClusterProcess.start("--cluster-allow-reads-when-down", "yes"));
 		LockTemplate locks = start(this.stores.store(TestStores.cluster(cluster)));
@@ -155,7 +153,6 @@ class UnusualServersIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void commandsOfLocksAreNeitherTracedNorTimedButThoseOfTheApplicationAre() {
 		RedisServerProcess redis = server();
 		SimpleMeterRegistry meters = new SimpleMeterRegistry();
@@ -198,7 +195,6 @@ class UnusualServersIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void proxyThatClosesSubscriptionsCausesAWarning(CapturedOutput output) throws IOException {
 		LockStore store = start(closing(new ShardingProxy())).store();
 		Awaitility.await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> {
@@ -219,7 +215,6 @@ class UnusualServersIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void batchesBeginAfterAStartWithoutRedis() {
 		RedisServerProcess redis = server();
 		redis.kill();

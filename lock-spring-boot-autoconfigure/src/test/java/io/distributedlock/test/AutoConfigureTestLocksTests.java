@@ -38,6 +38,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests for {@link AutoConfigureTestLocks}.
  */
+@Tag("full")
 class AutoConfigureTestLocksTests {
 
 	@Test
@@ -68,13 +69,11 @@ class AutoConfigureTestLocksTests {
 	}
 
 	@Test
-	@Tag("full")
 	void contextMayBeClosedAfterATest() {
 		run(Dirty.class).assertStatistics((statistics) -> statistics.started(2).succeeded(2));
 	}
 
 	@Test
-	@Tag("full")
 	void leavesOtherTestsAlone() {
 		run(Other.class).assertStatistics((statistics) -> statistics.started(1).succeeded(1));
 	}

@@ -29,6 +29,7 @@ import org.hibernate.Session;
 import org.hibernate.collection.spi.PersistentSet;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aot.hint.RuntimeHints;
@@ -42,6 +43,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests that locked code that finds entities again sees what the last holder wrote, with
  * all kinds of mappings, and that pending changes are kept.
  */
+@Tag("full")
 class EntityReloadTests extends AbstractJpaTests {
 
 	@Test

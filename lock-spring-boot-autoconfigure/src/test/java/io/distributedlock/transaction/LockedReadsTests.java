@@ -46,6 +46,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests which entities a lock refreshes, and when: those that its call names, and those
  * that its code reads again.
  */
+@Tag("full")
 class LockedReadsTests extends AbstractJpaTests {
 
 	private static final String FIRST_LINE_ONLY = "select b from Basket b join fetch b.lines l where l.id = 1";
@@ -408,7 +409,6 @@ class LockedReadsTests extends AbstractJpaTests {
 	}
 
 	@Test
-	@Tag("full")
 	void warnsOnceOfManyLocksInALargeContext(CapturedOutput output) {
 		commit("insert into Item (id, stock) select x, 100 from system_range(2, 1000)");
 		IntConsumer job = (size) -> inTransaction(() -> this.entities.createQuery("from Item", Item.class)

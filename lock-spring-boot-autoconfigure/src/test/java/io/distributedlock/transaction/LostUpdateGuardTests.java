@@ -25,6 +25,7 @@ import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.OptimisticLockException;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.hibernate.Hibernate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aop.framework.ProxyFactory;
@@ -38,6 +39,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests that locked code fails if its change to an entity from before the lock would undo
  * that of another writer, and only then.
  */
+@Tag("full")
 class LostUpdateGuardTests extends AbstractJpaTests {
 
 	private static final Instant PRECISE = Instant.parse("2027-01-05T10:00:00.123456789Z");

@@ -15,6 +15,7 @@ import org.apache.ibatis.mapping.Environment;
 import org.apache.ibatis.session.Configuration;
 import org.apache.ibatis.session.LocalCacheScope;
 import org.apache.ibatis.session.SqlSessionFactoryBuilder;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.mybatis.spring.SqlSessionTemplate;
@@ -47,6 +48,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * with JPA are in the module {@code docs/recipes}.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
 class StaleReadCheckTests {
 
 	private static final String WARNING = "protects no data that was read before it";

@@ -16,6 +16,7 @@ import io.distributedlock.transaction.Baskets.Rate;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.hibernate.Session;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -32,6 +33,7 @@ import static org.mockito.Mockito.mock;
 /**
  * Tests the reports of entities that a lock cannot reload, and their properties.
  */
+@Tag("full")
 class StaleReadReportsTests extends AbstractJpaTests {
 
 	@Test

@@ -8,6 +8,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.Baskets.Account;
 import io.distributedlock.transaction.Baskets.Ticket;
 import org.assertj.core.api.ThrowableAssertAlternative;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.test.system.CapturedOutput;
@@ -19,6 +20,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests that a lock advances a version only for code that has read the entity again.
  */
+@Tag("full")
 class VersionedEntitiesTests extends AbstractJpaTests {
 
 	@Test

@@ -48,6 +48,7 @@ import static org.mockito.Mockito.spy;
  * or a subscription that holds it.
  */
 @Timeout(30)
+@Tag("full")
 class ParallelSubscriptionsTests {
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(20);
@@ -86,7 +87,6 @@ class ParallelSubscriptionsTests {
 
 	@ParameterizedTest
 	@EnumSource
-	@Tag("full")
 	void doNotFillTheStackWhenTheyEndAtOnce(Around around) {
 		Flux<Object> all = Flux.range(0, 3000).flatMap((i) -> this.orders.pay("1", Mono.just(i)), 3000);
 		Flux<Object> afterAnother = Flux.merge(this.orders.pay("1", this.observed), all);
@@ -141,7 +141,6 @@ class ParallelSubscriptionsTests {
 	}
 
 	@Test
-	@Tag("full")
 	void failAfterTheWaitTimeOfAllLocksAndSaySo() {
 		LockLease first = this.instances.holdThere("1");
 		this.instances.holdThere("2");
@@ -158,7 +157,6 @@ class ParallelSubscriptionsTests {
 
 	@ParameterizedTest
 	@EnumSource
-	@Tag("full")
 	void letTheNextOneInWhenTheyFailOrAreCancelled(Around around) {
 		Mono<Object> endless = Mono.never();
 		Flux<Object> all = Flux.merge(
@@ -193,7 +191,6 @@ class ParallelSubscriptionsTests {
 
 	@ParameterizedTest
 	@EnumSource
-	@Tag("full")
 	void waitForSubscriptionsThatOthersHaveStartedUnderTheLock(Around around) {
 		Sinks.One<Object> work = Sinks.one();
 		AtomicInteger ended = new AtomicInteger();
@@ -254,7 +251,6 @@ class ParallelSubscriptionsTests {
 
 	@ParameterizedTest
 	@EnumSource
-	@Tag("full")
 	void failIfTheLockIsLostMeanwhile(Around around) {
 		Mono<Object> losing = Mono.defer(() -> Mono.fromCompletionStage(this.instances.here.forceRelease("::1")));
 		Flux<Object> all = Flux.merge(this.orders.pay("1", Mono.delay(Duration.ofMillis(20)).then(losing)),
@@ -310,7 +306,6 @@ class ParallelSubscriptionsTests {
 	}
 
 	@Test
-	@Tag("full")
 	void doNotFillTheStackWhenReadersEnterAfterAnInnerWriter() {
 		Sinks.One<Object> writing = Sinks.one();
 		Flux<Object> readers = Flux.range(0, 3000).flatMap((i) -> this.orders.read("1", Mono.just(i)), 3000);
@@ -340,7 +335,6 @@ class ParallelSubscriptionsTests {
 	}
 
 	@Test
-	@Tag("full")
 	void doNotFillTheStackWhenTheyShareALock() {
 		Flux<Object> all = Flux.range(0, 3000).flatMap((i) -> this.orders.read("1", Mono.just(i)), 3000);
 		StepVerifier.create(Around.SCOPE.run(all, this.orders)).expectNextCount(3000).expectComplete().verify(TIMEOUT);

@@ -109,7 +109,6 @@ class RedlockNetworkIntegrationTests {
 	}
 
 	@Test
-	@Tag("representative")
 	void waitingReadersEnterInAnyOrderButNotBeforeAnEarlierWriter() {
 		RedlockLockStore store = start("a", Turns.prolong(this.nodes.store()));
 		join(store.acquire(request("a", "holder"), false));

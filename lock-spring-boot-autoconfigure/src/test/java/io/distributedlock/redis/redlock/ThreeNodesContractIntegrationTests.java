@@ -65,6 +65,7 @@ class ThreeNodesContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("full")
 	class Store extends AbstractLockStoreContract {
 
 		@Override
@@ -206,7 +207,6 @@ class ThreeNodesContractIntegrationTests {
 	}
 
 	@Nested
-	@Tag("full")
 	class Once extends AbstractOnceContract {
 
 		@Override

@@ -38,6 +38,7 @@ import jakarta.persistence.EntityManagerFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -93,6 +94,7 @@ import static org.mockito.Mockito.times;
  * on the database is in the contract of the module {@code docs/recipes}.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
 class FenceTests {
 
 	private static final LockSpec LOCK = LockSpec.of("counter", 1).withFenced(true);
