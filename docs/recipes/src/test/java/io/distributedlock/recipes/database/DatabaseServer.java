@@ -16,6 +16,9 @@ public interface DatabaseServer {
 
 	void stop() throws Exception;
 
+	/**
+	 * Return a port that is free now. Use it at once, or another test may take it.
+	 */
 	static int freePort() throws IOException {
 		try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
 			return socket.getLocalPort();

@@ -1,5 +1,6 @@
 package io.distributedlock.recipes.database;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 
 import org.junit.jupiter.api.Assumptions;
@@ -9,7 +10,7 @@ import org.junit.jupiter.api.Assumptions;
  */
 public final class MariaDbServer implements DatabaseServer {
 
-	private final int port = DatabaseServer.freePort();
+	private final int port;
 
 	private final Process server;
 
@@ -23,10 +24,14 @@ public final class MariaDbServer implements DatabaseServer {
 		String installation = "--basedir=" + program.getParent().getParent();
 		String data = "--datadir=" + directory.resolve("data");
 		String user = "--user=" + System.getProperty("user.name");
+		// A starting server deletes all temporary tables in its directory, including
+		// those of other servers
+		String temporary = "--tmpdir=" + Files.createDirectories(directory.resolve("tmp"));
 		Programs.run(directory.resolve("install.log"), installer.toString(), "--no-defaults", installation, data, user,
-				"--auth-root-authentication-method=normal", "--skip-test-db");
+				temporary, "--auth-root-authentication-method=normal", "--skip-test-db");
+		this.port = DatabaseServer.freePort();
 		this.server = Programs.serve(this.port, directory.resolve("server.log"), program.toString(), "--no-defaults",
-				installation, data, user, "--bind-address=127.0.0.1", "--port=" + this.port,
+				installation, data, user, temporary, "--bind-address=127.0.0.1", "--port=" + this.port,
 				"--innodb-flush-log-at-trx-commit=0", "--socket=" + directory.resolve("socket"));
 	}
 

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Assumptions;
  */
 public final class MySqlServer implements DatabaseServer {
 
-	private final int port = DatabaseServer.freePort();
+	private final int port;
 
 	private final Process server;
 
@@ -26,11 +26,15 @@ public final class MySqlServer implements DatabaseServer {
 		Assumptions.assumeTrue(program != null, "MySQL is not installed");
 		String data = "--datadir=" + directory.resolve("data");
 		String user = "--user=" + System.getProperty("user.name");
-		Programs.run(directory.resolve("install.log"), program.toString(), "--no-defaults", data, user,
+		// A starting server deletes all temporary tables in its directory, including
+		// those of other servers
+		String temporary = "--tmpdir=" + Files.createDirectories(directory.resolve("tmp"));
+		Programs.run(directory.resolve("install.log"), program.toString(), "--no-defaults", data, user, temporary,
 				"--initialize-insecure");
+		this.port = DatabaseServer.freePort();
 		this.server = Programs.serve(this.port, directory.resolve("server.log"), program.toString(), "--no-defaults",
-				data, user, "--bind-address=127.0.0.1", "--port=" + this.port, "--innodb-flush-log-at-trx-commit=0",
-				"--skip-log-bin", "--loose-mysqlx=0", "--performance-schema=0",
+				data, user, temporary, "--bind-address=127.0.0.1", "--port=" + this.port,
+				"--innodb-flush-log-at-trx-commit=0", "--skip-log-bin", "--loose-mysqlx=0", "--performance-schema=0",
 				"--socket=" + directory.resolve("socket"));
 	}
 

@@ -21,7 +21,7 @@ public final class PostgresServer implements DatabaseServer {
 
 	private static final boolean ROOT = "root".equals(System.getProperty("user.name"));
 
-	private final int port = DatabaseServer.freePort();
+	private final int port;
 
 	private final Path programs;
 
@@ -41,6 +41,7 @@ public final class PostgresServer implements DatabaseServer {
 					directory.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName("postgres"));
 		}
 		run("initdb", "--username=shop", "--auth=trust", "--no-sync", "--no-locale", "--encoding=UTF8");
+		this.port = DatabaseServer.freePort();
 		run("pg_ctl", "start", "--wait", "-o", "-h 127.0.0.1 -p %d -k '' -F".formatted(this.port));
 	}
 
