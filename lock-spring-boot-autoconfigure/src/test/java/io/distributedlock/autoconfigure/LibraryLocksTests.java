@@ -107,7 +107,7 @@ class LibraryLocksTests {
 			LockConfiguration job = new LockConfiguration(Instant.now(), "cleanup", Duration.ofHours(1),
 					Duration.ofMinutes(30));
 			orders.getBean(LockProvider.class).lock(job).orElseThrow().unlock();
-			orders.getBean(LockOperations.class).acquireAsync(LockSpec.of("stock")).join();
+			LockLease stock = orders.getBean(LockOperations.class).acquireAsync(LockSpec.of("stock")).join();
 			assertThat(orders.getBean(LockProvider.class).lock(job)).isEmpty();
 			assertThat(output).doesNotContain("is also used");
 			shared.withPropertyValues("spring.application.name=billing").run((billing) -> {
@@ -116,6 +116,7 @@ class LibraryLocksTests {
 				assertThat(billing.getBean(LockOperations.class)
 					.tryAcquire(LockSpec.of("stock").withWaitTime(Duration.ZERO))).isEmpty();
 			});
+			stock.releaseAsync().toCompletableFuture().join();
 		});
 		assertThat(output).containsOnlyOnce("is also used")
 			.contains("Lock 'cleanup' is also used by the application 'orders'", "distributed-lock.key-prefix");
