@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * The requests of an owner {@link #inTurn take turns}, as one of them could otherwise
  * give back the key or the place in a queue that another one counts on. A store may
  * repeat a release, so former keys that were given back are never requested under the
- * same owner tokens again.
+ * same owner IDs again.
  *
  * @since 0.1.0
  * @hidden
@@ -37,12 +37,12 @@ public final class FormerKeysClaim {
 	private final List<LeaseRequest> unreleased = new ArrayList<>(0);
 
 	/**
-	 * The number in the owner tokens of the former keys.
+	 * The number in the owner IDs of the former keys.
 	 */
 	private int round;
 
 	/**
-	 * Whether the store may know these owner tokens.
+	 * Whether the store may know these owner IDs.
 	 */
 	private boolean requested;
 
@@ -161,7 +161,7 @@ public final class FormerKeysClaim {
 	}
 
 	/**
-	 * Go on with new owner tokens, as the store has kept nothing under the present ones.
+	 * Go on with new owner IDs, as the store has kept nothing under the present ones.
 	 */
 	synchronized void nextRound() {
 		this.round++;
