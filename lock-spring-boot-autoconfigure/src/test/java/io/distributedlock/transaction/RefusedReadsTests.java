@@ -1,6 +1,7 @@
 package io.distributedlock.transaction;
 
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 
 import io.distributedlock.LockSpec;
@@ -31,7 +32,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
- * Tests that {@code stale-reads=fail} refuses only what earlier releases have refused.
+ * Tests that {@code stale-reads=fail} refuses the same old data for a query as for
+ * {@code find}.
  */
 @Tag("full")
 class RefusedReadsTests extends AbstractJpaTests {
@@ -62,24 +64,18 @@ class RefusedReadsTests extends AbstractJpaTests {
 
 	@Test
 	void refusesAnOutdatedChildWithAVersion() {
-		assertRefused(TRANSFER, () -> inLock(this::query));
-		assertRefused(TRANSFER, () -> inLock(this::find));
-		assertRefused(TRANSFER + "; insert into Player (id, version, team) values (2, 0, 1)", () -> inLock(this::find));
+		for (String write : List.of(TRANSFER, TRANSFER + "; insert into Player (id, version, team) values (2, 0, 1)")) {
+			assertRefused(write, () -> inLock(this::find));
+			assertRefused(write, () -> inLock(this::query));
+			assertRefused(write, () -> this.locks.execute(LockSpec.of("team", 1), (lease) -> query()));
+		}
 	}
 
 	@Test
-	void warnsOfAChildInACollectionThatAQueryHasReloaded(CapturedOutput output) {
-		after(TRANSFER + "; insert into Player (id, version, team) values (2, 0, 1)", () -> inLock(() -> {
-			assertThat(query().players).hasSize(2);
-			query();
-		}));
-		assertThat(output).containsOnlyOnce(WARNING).contains("$Player was read before the lock");
-	}
-
-	@Test
-	void warnsOfAChildOfAQueriedEntityThatTheKeyNames(CapturedOutput output) {
-		after(TRANSFER, () -> this.locks.execute(LockSpec.of("team", 1), (lease) -> query()));
-		assertThat(output).containsOnlyOnce(WARNING).contains("$Player was read before the lock");
+	void acceptsAQueryWhoseCollectionCanBeReloaded(CapturedOutput output) {
+		after("insert into Player (id, version, team) values (2, 0, 1)",
+				() -> inLock(() -> assertThat(query().players).hasSize(2)));
+		assertThat(output).doesNotContain(WARNING);
 	}
 
 	@Test
@@ -102,12 +98,13 @@ class RefusedReadsTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void warnsOfAQueriedEntityWithItsOwnLoaderAndACollection(CapturedOutput output) {
+	void refusesAQueriedEntityWithItsOwnLoader() {
 		inView(TEAMS, (view) -> {
 			Hibernate.initialize(view.find(League.class, 1L).sponsors);
-			inLock(() -> this.teams.createQuery("from League", League.class).getSingleResult());
+			assertThatExceptionOfType(IllegalTransactionStateException.class)
+				.isThrownBy(() -> inLock(() -> this.teams.createQuery("from League", League.class).getSingleResult()))
+				.withMessageContaining("$League with their loader");
 		});
-		assertThat(output).containsOnlyOnce(WARNING).contains("$League with their loader");
 	}
 
 	private void assertRefused(String write, Runnable caller) {

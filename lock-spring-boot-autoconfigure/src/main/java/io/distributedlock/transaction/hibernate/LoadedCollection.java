@@ -230,10 +230,6 @@ final class LoadedCollection {
 		};
 	}
 
-	boolean wasComplete() {
-		return this.other == null && !this.filtered;
-	}
-
 	boolean wasReplaced() {
 		return this.other != null;
 	}

@@ -424,14 +424,6 @@ final class LoadedEntity {
 			.forEach(LoadedEntity::reloadRow);
 	}
 
-	/**
-	 * Return whether a reload has found just the elements that the collections had.
-	 */
-	boolean hadAllElements() {
-		return this.changedCollections.isEmpty()
-				&& this.unchangedCollections.stream().allMatch(LoadedCollection::wasComplete);
-	}
-
 	Stream<LoadedCollection> replacedCollections() {
 		return this.unchangedCollections.stream().filter(LoadedCollection::wasReplaced);
 	}

@@ -20,12 +20,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * Brings entities from before a lock up to date. How much it may change depends on the
  * {@link Reason}.
- * <p>
- * An application may have reports turned into refusals, and an upgrade must not make it
- * fail. So what earlier releases did not look at is only ever a warning: optimistic
- * locking without a version column, the loader of a queried entity that is not flat, and
- * children that are reached through an outdated collection or through a query for an
- * entity that is current already.
  */
 final class Refresher {
 
@@ -74,7 +68,7 @@ final class Refresher {
 			return;
 		}
 		try {
-			refresh(due, Reason.NAMED, null, code, true);
+			refresh(due, Reason.NAMED, null, code);
 		}
 		finally {
 			this.session.afterOperation(true);
@@ -96,9 +90,7 @@ final class Refresher {
 		List<TrackedEntity> due = read.stream()
 			.filter((entity) -> (entity.canBeNewerFor(code) || locked.contains(entity)) && isReloadable(entity, code))
 			.toList();
-		boolean complete = refresh(due, Reason.READ, query, code,
-				query == null || due.stream().allMatch((entity) -> entity.inspect().isFlat()));
-		boolean refusable = query == null || (complete && due.size() == read.size());
+		refresh(due, Reason.READ, query, code);
 		Set<TrackedEntity> seen = new HashSet<>(read);
 		for (List<TrackedEntity> level = List.copyOf(read); !level.isEmpty();) {
 			level = level.stream()
@@ -107,7 +99,7 @@ final class Refresher {
 				.flatMap((element) -> Stream.ofNullable(this.entities.find(element)))
 				.filter((child) -> child.canBeNewerFor(code) && seen.add(child) && child.inspect().isReloadable())
 				.toList();
-			refusable &= refresh(level, Reason.ELEMENT, query, code, refusable);
+			refresh(level, Reason.ELEMENT, query, code);
 		}
 	}
 
@@ -125,6 +117,11 @@ final class Refresher {
 		return loaded.isReloadable();
 	}
 
+	/**
+	 * Report old data. If the data stays old only because of optimistic locking without a
+	 * version column, the lock is not refused: released programs take such locks with
+	 * {@code stale-reads=fail}.
+	 */
 	private static void report(LockedCode code, boolean refusable, String problem) {
 		if (refusable) {
 			code.call().report(problem);
@@ -134,18 +131,13 @@ final class Refresher {
 		}
 	}
 
-	/**
-	 * Refresh entities, and return whether their collections were current and whole.
-	 */
-	private boolean refresh(List<TrackedEntity> due, Reason reason, @Nullable Runnable query, LockedCode code,
-			boolean refusable) {
+	private void refresh(List<TrackedEntity> due, Reason reason, @Nullable Runnable query, LockedCode code) {
 		if (due.isEmpty()) {
-			return true;
+			return;
 		}
 		Map<EntityPersister, List<TrackedEntity>> byType = new LinkedHashMap<>();
 		due.forEach((entity) -> byType.computeIfAbsent(entity.type(), (type) -> new ArrayList<>()).add(entity));
 		Map<TrackedEntity, String> problems = new LinkedHashMap<>();
-		List<LoadedEntity> refreshed = new ArrayList<>();
 		whileActive(() -> byType.values().forEach((group) -> this.tables.read(this.session, group.get(0), () -> {
 			Map<TrackedEntity, LoadedEntity> current = new LinkedHashMap<>();
 			boolean anyChanged = false;
@@ -166,14 +158,12 @@ final class Refresher {
 				current.keySet().forEach(TrackedEntity::managedAnew);
 			}
 			current.forEach((entity, before) -> entity.reloaded(before, code, this.entities.now()));
-			refreshed.addAll(current.values());
 			if (anyChanged) {
 				LoadedEntity.rehashSets(this.session);
 			}
 		})));
-		problems.forEach((entity, problem) -> report(code,
-				refusable && !(reason == Reason.ELEMENT && entity.lacksVersionColumn()), problem));
-		return refreshed.stream().allMatch(LoadedEntity::hadAllElements);
+		problems.forEach(
+				(entity, problem) -> report(code, reason != Reason.ELEMENT || !entity.lacksVersionColumn(), problem));
 	}
 
 	private void whileActive(Runnable action) {

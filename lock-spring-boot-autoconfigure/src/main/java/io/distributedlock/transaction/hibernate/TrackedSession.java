@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-import jakarta.persistence.Query;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.hibernate.Hibernate;
@@ -182,16 +181,12 @@ final class TrackedSession implements SessionEventListener {
 
 	/**
 	 * Prepare for a query that is about to run.
-	 * @param query the query, or null if its result is to be left alone
 	 * @return the run, or null if it refreshes nothing
 	 */
-	@Nullable QueryRun beforeQuery(@Nullable Query query) {
+	@Nullable QueryRun beforeQuery(SelectionQuery<?> query) {
 		LockedCode code = innermost();
-		if (code == null || !this.session.isOpen() || isBusy()) {
-			return null;
-		}
-		return (query instanceof SelectionQuery<?> selection)
-				? new QueryRun(this.entities, this.refresher, code, selection) : null;
+		return (code != null && this.session.isOpen() && !isBusy())
+				? new QueryRun(this.entities, this.refresher, code, query) : null;
 	}
 
 	@Override

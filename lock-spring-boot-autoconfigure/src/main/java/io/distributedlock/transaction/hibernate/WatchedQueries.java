@@ -13,6 +13,7 @@ import jakarta.persistence.Query;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.procedure.ProcedureCall;
 import org.hibernate.query.NativeQuery;
+import org.hibernate.query.SelectionQuery;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.NativeDetector;
@@ -94,7 +95,8 @@ final class WatchedQueries implements InvocationHandler {
 			return (result == query && method.getReturnType().isInstance(proxy)) ? proxy : result;
 		}
 		// The columns of a native query need not be those of the entity's row
-		QueryRun run = this.session.beforeQuery((query instanceof NativeQuery<?>) ? null : query);
+		QueryRun run = (query instanceof SelectionQuery<?> selection && !(query instanceof NativeQuery<?>))
+				? this.session.beforeQuery(selection) : null;
 		if (run == null) {
 			return call(method, arguments);
 		}
