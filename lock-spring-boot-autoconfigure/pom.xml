@@ -395,7 +395,7 @@
 							</avoidCallsTo>
 							<jvmArgs>
 								<!-- For MutationTestDiscovery -->
-								<jvmArg>-Djunit.jupiter.extensions.autodetection.enabled=true</jvmArg>
+								<jvmArg>-Djunit.jupiter.extensions.autodetection.include=io.distributedlock.*</jvmArg>
 							</jvmArgs>
 							<!-- The first Spring context of a process takes some seconds -->
 							<timeoutConstant>10000</timeoutConstant>

@@ -35,6 +35,7 @@ import io.distributedlock.OnLost;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.ControlledStore.Fate;
 import io.distributedlock.store.LeaseRequest;
+import io.distributedlock.testsupport.OwnLog;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
@@ -43,6 +44,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -59,6 +61,9 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 class LockTemplateTests {
 
 	private static final Duration RESPONSE_TIMEOUT = Duration.ofMillis(30);
+
+	@RegisterExtension
+	final OwnLog log = new OwnLog();
 
 	private final ControlledStore store = new ControlledStore();
 
@@ -368,7 +373,8 @@ class LockTemplateTests {
 		this.template.start();
 		assertThat(output).contains("The lock store is not ready after").doesNotContain("ready now");
 		ready.complete(null);
-		assertThat(output).contains("The lock store is ready now").doesNotContain("WARN");
+		assertThat(output).contains("The lock store is ready now");
+		assertThat(this.log.warnings()).isEmpty();
 	}
 
 	@Test
@@ -378,7 +384,7 @@ class LockTemplateTests {
 			this.template.acquireAsync(three).join();
 		}
 		assertThat(this.template.tryAcquireAsync(three).join()).isEmpty();
-		assertThat(output).doesNotContain("WARN");
+		assertThat(this.log.warnings()).isEmpty();
 		assertThat(this.template.tryAcquireAsync(this.spec.withPermits(2)).join()).isEmpty();
 		assertThat(output).contains("Lock 'k' has 2 permits here, but 3 elsewhere");
 	}

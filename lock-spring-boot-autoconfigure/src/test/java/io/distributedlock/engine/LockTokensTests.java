@@ -26,10 +26,12 @@ import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.TokenOwner;
 import io.distributedlock.test.Simulation;
 import io.distributedlock.test.TestLocks;
+import io.distributedlock.testsupport.OwnLog;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.mockito.AdditionalAnswers;
 
 import org.springframework.boot.test.system.CapturedOutput;
@@ -56,6 +58,9 @@ import static org.mockito.Mockito.never;
 class LockTokensTests {
 
 	private static final Duration LONG = Duration.ofMinutes(10);
+
+	@RegisterExtension
+	final OwnLog log = new OwnLog();
 
 	private final MemoryLockStore memory = new MemoryLockStore();
 
@@ -93,7 +98,8 @@ class LockTokensTests {
 			.isOne();
 		this.locks.release(this.spec, token);
 		assertThat(this.holds).hasValue(0);
-		assertThat(output).doesNotContain("WARN", token.text());
+		assertThat(output).doesNotContain(token.text());
+		assertThat(this.log.warnings()).isEmpty();
 	}
 
 	@Test
@@ -195,7 +201,7 @@ class LockTokensTests {
 	}
 
 	@Test
-	void checkThatOverlapsTheTransferReportsNoLoss(CapturedOutput output) {
+	void checkThatOverlapsTheTransferReportsNoLoss() {
 		LockLease lease = this.locks.acquire(this.spec);
 		willAnswer((call) -> {
 			this.memory.transfer(call.getArgument(0), call.getArgument(1));
@@ -204,7 +210,7 @@ class LockTokensTests {
 		}).given(this.store).transfer(any(), any());
 		lease.toLockToken(LONG);
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
-		assertThat(output).doesNotContain("WARN");
+		assertThat(this.log.warnings()).isEmpty();
 	}
 
 	@Test

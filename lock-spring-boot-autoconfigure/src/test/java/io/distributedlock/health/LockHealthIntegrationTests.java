@@ -13,12 +13,13 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.autoconfigure.LockHealthContributorAutoConfiguration;
 import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.OwnLog;
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -29,8 +30,6 @@ import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.health.contributor.Status;
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -39,9 +38,11 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests for {@link LockHealthIndicator} on Redis and on a quorum.
  */
 @Timeout(60)
-@ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
 class LockHealthIntegrationTests {
+
+	@RegisterExtension
+	final OwnLog log = new OwnLog();
 
 	private final ApplicationContextRunner contextRunner = new ApplicationContextRunner()
 		.withPropertyValues("spring.data.redis.client-type=lettuce")
@@ -89,7 +90,7 @@ class LockHealthIntegrationTests {
 	 * On little CPU, or behind a proxy that is just starting.
 	 */
 	@Test
-	void redisIsUpFromTheStartEvenIfItsFirstAnswerIsLate(CapturedOutput output) {
+	void redisIsUpFromTheStartEvenIfItsFirstAnswerIsLate() {
 		try (RedisServerProcess redis = RedisServerProcess.start(); FaultProxy proxy = new FaultProxy(redis)) {
 			proxy.freeze();
 			CompletableFuture.runAsync(() -> {
@@ -102,7 +103,7 @@ class LockHealthIntegrationTests {
 				.run((context) -> {
 					context.getBean(LockOperations.class).acquire(LockSpec.of("k").withWaitTime(Duration.ZERO)).close();
 					assertThat(health(context).getStatus()).isEqualTo(Status.UP);
-					assertThat(output).doesNotContain("WARN io.distributedlock");
+					assertThat(this.log.warnings()).isEmpty();
 				});
 		}
 	}

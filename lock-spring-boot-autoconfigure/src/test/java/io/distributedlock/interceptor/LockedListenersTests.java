@@ -44,9 +44,9 @@ class LockedListenersTests {
 		.withBean("first", JdbcTransactionManager.class, LockedListenersTests::manager);
 
 	@Test
-	void warnsOnceOfEachMessageListenerThatSkips(CapturedOutput output) {
+	void warnsOnceOfEachMessageListenerThatSkips() {
 		assertThat(Pattern.compile("\\.(\\w+)\\(\\w*\\) is a message listener whose lock has SKIP")
-			.matcher(StartWarnings.of(output, Consumers.class))
+			.matcher(StartWarnings.of(Consumers.class))
 			.results()
 			.map((warning) -> warning.group(1))).containsExactlyInAnyOrder("busy", "down", "composed", "onMessage");
 	}

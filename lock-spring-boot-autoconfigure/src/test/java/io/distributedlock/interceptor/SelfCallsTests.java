@@ -131,8 +131,7 @@ class SelfCallsTests {
 
 	@Test
 	void onlyAnotherBeanIsAdvisedForOnceFor() {
-		assertThat(StartWarnings.of(this.output, Clicks.class).lines().filter((line) -> line.contains(" calls ")))
-			.hasSize(2)
+		assertThat(StartWarnings.of(Clicks.class).lines().filter((line) -> line.contains(" calls "))).hasSize(2)
 			.allSatisfy((warning) -> assertThat(warning).contains("Move the locked method to another bean")
 				.doesNotContain("give the caller"));
 		assertCalls(Clicks.class, "unlocked > pay", "sameAnnotation > pay (onceFor)");
@@ -153,17 +152,16 @@ class SelfCallsTests {
 		LockOverride disabled = new Binder(new MapConfigurationPropertySource(Map.of("lock.enabled", "false")))
 			.bind("lock", LockOverride.class)
 			.get();
-		assertThat(StartWarnings.of(this.output, Map.of("coupon", disabled), Coupons.class)).contains("run WITHOUT it")
+		assertThat(StartWarnings.of(Map.of("coupon", disabled), Coupons.class)).contains("run WITHOUT it")
 			.doesNotContain("claimFor");
 	}
 
 	@Test
 	void classThatCannotBeReadIsSkipped() throws ClassNotFoundException {
-		assertThat(StartWarnings.selfCalls(this.output, couponsWith((content) -> content))).hasSize(1);
-		assertThat(StartWarnings.of(this.output, couponsWith((content) -> null))).isEmpty();
-		assertThat(StartWarnings.of(this.output, couponsWith((content) -> new ByteArrayInputStream(new byte[5]))))
-			.isEmpty();
-		assertThat(StartWarnings.of(this.output, couponsWith((content) -> new InputStream() {
+		assertThat(StartWarnings.selfCalls(couponsWith((content) -> content))).hasSize(1);
+		assertThat(StartWarnings.of(couponsWith((content) -> null))).isEmpty();
+		assertThat(StartWarnings.of(couponsWith((content) -> new ByteArrayInputStream(new byte[5])))).isEmpty();
+		assertThat(StartWarnings.of(couponsWith((content) -> new InputStream() {
 			@Override
 			public int read() throws IOException {
 				throw new IOException("Broken");
@@ -173,13 +171,12 @@ class SelfCallsTests {
 
 	@Test
 	void listsTwentyCallsAndCountsTheRest() {
-		assertThat(StartWarnings.selfCalls(this.output, Keys.class, Callbacks.class, Receivers.class, Modes.class))
-			.hasSize(20);
+		assertThat(StartWarnings.selfCalls(Keys.class, Callbacks.class, Receivers.class, Modes.class)).hasSize(20);
 		assertThat(this.output).contains("3 more calls bypass the proxy");
 	}
 
 	private void assertCalls(Class<?> type, String... expected) {
-		assertThat(StartWarnings.selfCalls(this.output, type)).containsExactlyInAnyOrder(expected);
+		assertThat(StartWarnings.selfCalls(type)).containsExactlyInAnyOrder(expected);
 	}
 
 	private static Class<?> couponsWith(UnaryOperator<InputStream> classFile) throws ClassNotFoundException {

@@ -5,9 +5,10 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
+import io.distributedlock.testsupport.OwnLog;
+
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
-import org.springframework.boot.test.system.CapturedOutput;
 
 /**
  * Runs the checks of the start on classes, without creating their beans.
@@ -23,12 +24,11 @@ final class StartWarnings {
 	/**
 	 * Return what the checks log.
 	 */
-	static String of(CapturedOutput output, Class<?>... types) {
-		return of(output, Map.of(), types);
+	static String of(Class<?>... types) {
+		return of(Map.of(), types);
 	}
 
-	static String of(CapturedOutput output, Map<String, LockOverride> overrides, Class<?>... types) {
-		int before = output.getOut().length();
+	static String of(Map<String, LockOverride> overrides, Class<?>... types) {
 		DefaultListableBeanFactory beans = new DefaultListableBeanFactory();
 		for (int i = 0; i < types.length; i++) {
 			beans.registerBeanDefinition("bean" + i, new RootBeanDefinition(types[i]));
@@ -38,16 +38,18 @@ final class StartWarnings {
 		});
 		advisor.setOverrides(overrides);
 		advisor.setBeanFactory(beans);
-		new LockedBeansVerifier(beans, () -> Stream.of(advisor)).afterSingletonsInstantiated();
-		return output.getOut().substring(before);
+		try (OwnLog log = new OwnLog()) {
+			new LockedBeansVerifier(beans, () -> Stream.of(advisor)).afterSingletonsInstantiated();
+			return String.join("\n", log.messages());
+		}
 	}
 
 	/**
 	 * Return the self-calls that the checks report, each as {@code caller > callee},
 	 * followed by the attribute if only that is bypassed.
 	 */
-	static List<String> selfCalls(CapturedOutput output, Class<?>... types) {
-		return SELF_CALL.matcher(of(output, types))
+	static List<String> selfCalls(Class<?>... types) {
+		return SELF_CALL.matcher(of(types))
 			.results()
 			.map((call) -> ((call.group(1) != null) ? call.group(1) : call.group(2)) + " > " + call.group(3)
 					+ ((call.group(4) != null) ? " (" + call.group(4) + ")" : ""))

@@ -3,10 +3,7 @@ package io.distributedlock.interceptor;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockMode;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.transaction.annotation.Transactional;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -14,25 +11,24 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests for {@link UnfencedWriters}.
  */
-@ExtendWith(OutputCaptureExtension.class)
 class UnfencedWritersTests {
 
 	@Test
-	void warnsOnceOfALockWithBothKindsOfWriters(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Deposits.class, Fees.class)).containsOnlyOnce("is fenced on")
+	void warnsOnceOfALockWithBothKindsOfWriters() {
+		assertThat(StartWarnings.of(Deposits.class, Fees.class)).containsOnlyOnce("is fenced on")
 			.contains("Lock 'wallet' is fenced on [%s.deposit(long)], but not on [%s.charge(long)]."
 				.formatted(Deposits.class.getName(), Fees.class.getName()));
 	}
 
 	@Test
-	void readersAndOtherLocksCauseNoWarning(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Deposits.class, Others.class)).isEmpty();
-		assertThat(StartWarnings.of(output, Fees.class, Others.class)).isEmpty();
+	void readersAndOtherLocksCauseNoWarning() {
+		assertThat(StartWarnings.of(Deposits.class, Others.class)).isEmpty();
+		assertThat(StartWarnings.of(Fees.class, Others.class)).isEmpty();
 	}
 
 	@Test
-	void locksWithoutANameAreComparedByTheirKeys(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Unnamed.class)).containsOnlyOnce("is fenced on")
+	void locksWithoutANameAreComparedByTheirKeys() {
+		assertThat(StartWarnings.of(Unnamed.class)).containsOnlyOnce("is fenced on")
 			.contains("Lock with the key #id is fenced on", ".charge(long)]")
 			.doesNotContain("print");
 	}

@@ -2,22 +2,17 @@ package io.distributedlock.interceptor;
 
 import io.distributedlock.DistributedLock;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
-
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Tests for {@link UnnamedLocks}.
  */
-@ExtendWith(OutputCaptureExtension.class)
 class UnnamedLocksTests {
 
 	@Test
-	void warnsOnceOfDifferentKeysInDifferentClasses(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Orders.class, Customers.class, Invoices.class))
+	void warnsOnceOfDifferentKeysInDifferentClasses() {
+		assertThat(StartWarnings.of(Orders.class, Customers.class, Invoices.class))
 			.containsOnlyOnce("Locks without a name")
 			.contains("#orderId on " + Orders.class.getName() + ".pay(long)",
 					"#customerId on " + Customers.class.getName() + ".edit(long)", "#order.id on ",
@@ -25,40 +20,40 @@ class UnnamedLocksTests {
 	}
 
 	@Test
-	void sameKeyIsTheSameDataHoweverItIsSpelled(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Orders.class, Refunds.class, Orders.class)).isEmpty();
+	void sameKeyIsTheSameDataHoweverItIsSpelled() {
+		assertThat(StartWarnings.of(Orders.class, Refunds.class, Orders.class)).isEmpty();
 	}
 
 	@Test
-	void oneClassMayHaveDifferentKeys(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Transfers.class)).isEmpty();
+	void oneClassMayHaveDifferentKeys() {
+		assertThat(StartWarnings.of(Transfers.class)).isEmpty();
 	}
 
 	@Test
-	void eachKeyOfAListCounts(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Orders.class, Transfers.class))
-			.contains("#from on " + Transfers.class.getName(), "#orderId on " + Orders.class.getName());
+	void eachKeyOfAListCounts() {
+		assertThat(StartWarnings.of(Orders.class, Transfers.class)).contains("#from on " + Transfers.class.getName(),
+				"#orderId on " + Orders.class.getName());
 	}
 
 	@Test
-	void namesAndFixedTextsKeepLocksApart(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Orders.class, Apart.class, PrefixedOrders.class)).isEmpty();
+	void namesAndFixedTextsKeepLocksApart() {
+		assertThat(StartWarnings.of(Orders.class, Apart.class, PrefixedOrders.class)).isEmpty();
 	}
 
 	@Test
-	void fixedTextThatSaysWhatIsLockedIsAsGoodAsAName(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Users.class, Profiles.class)).isEmpty();
+	void fixedTextThatSaysWhatIsLockedIsAsGoodAsAName() {
+		assertThat(StartWarnings.of(Users.class, Profiles.class)).isEmpty();
 	}
 
 	@Test
-	void fixedTextThatSaysNothingIsNot(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, PrefixedOrders.class, PrefixedCustomers.class))
+	void fixedTextThatSaysNothingIsNot() {
+		assertThat(StartWarnings.of(PrefixedOrders.class, PrefixedCustomers.class))
 			.contains("'lock:' + #customerId on ", "'lock:' + #orderId on ");
 	}
 
 	@Test
-	void listsTenKeysAndCountsTheRest(CapturedOutput output) {
-		assertThat(StartWarnings.of(output, Orders.class, Many.class)).contains(" and 2 more.");
+	void listsTenKeysAndCountsTheRest() {
+		assertThat(StartWarnings.of(Orders.class, Many.class)).contains(" and 2 more.");
 	}
 
 	static class Orders {

@@ -19,6 +19,7 @@ import io.distributedlock.LockFailureListener;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.testsupport.OwnLog;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
@@ -68,6 +70,9 @@ class TasksInCodeTests {
 	private static final Clock JUST_BEFORE = Clock.fixed(SIX.minusMillis(10), ZoneOffset.UTC);
 
 	private static final CronTrigger DAILY = new CronTrigger("0 0 6 * * *", ZoneOffset.UTC);
+
+	@RegisterExtension
+	final OwnLog log = new OwnLog();
 
 	private final LockStore store = new MemoryLockStore();
 
@@ -129,7 +134,7 @@ class TasksInCodeTests {
 	}
 
 	@Test
-	void tasksWithTheSameCodeKeepTheirDueTimesWhileAllAreLateForOneThread(CapturedOutput output) {
+	void tasksWithTheSameCodeKeepTheirDueTimesWhileAllAreLateForOneThread() {
 		CompletableFuture<Void> allDue = new CompletableFuture<>();
 		TaskScheduler scheduler = scheduler("one thread");
 		start(scheduler, (tasks, billing) -> {
@@ -151,7 +156,7 @@ class TasksInCodeTests {
 		awaitCalls(4);
 		assertThat(this.runs).containsExactlyInAnyOrder("task1 " + SIX.minusSeconds(1), "task2 " + SIX.minusSeconds(2),
 				"task3 " + SIX.minusSeconds(3), "task4 null");
-		assertThat(output).doesNotContain("WARN");
+		assertThat(this.log.warnings()).isEmpty();
 	}
 
 	@Test
@@ -203,7 +208,7 @@ class TasksInCodeTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "one thread", "pool", "thread for each task" })
-	void eachTenantRunsOnceWithItsOwnTaskOrInALoop(String kind, CapturedOutput output) {
+	void eachTenantRunsOnceWithItsOwnTaskOrInALoop(String kind) {
 		for (int calls : List.of(7, 14)) {
 			start(scheduler(kind), (tasks, billing) -> {
 				for (int i = 0; i < 3; i++) {
@@ -220,12 +225,12 @@ class TasksInCodeTests {
 		}
 		assertThat(this.runs).containsExactlyInAnyOrder("task0 " + SIX, "task1 " + SIX.plusMillis(1),
 				"task2 " + SIX.plusMillis(2), "a " + SIX, "b " + SIX, "r " + SIX, "invoices " + SIX);
-		assertThat(output).doesNotContain("WARN");
+		assertThat(this.log.warnings()).isEmpty();
 	}
 
 	@ParameterizedTest
 	@ValueSource(strings = { "one thread", "pool", "thread for each task" })
-	void tasksWithAnIntervalRunOnce(String kind, CapturedOutput output) {
+	void tasksWithAnIntervalRunOnce(String kind) {
 		for (int calls : List.of(2, 4)) {
 			TaskScheduler scheduler = scheduler(kind);
 			start(scheduler, (tasks, billing) -> {
@@ -241,7 +246,7 @@ class TasksInCodeTests {
 				.noneMatch((job) -> job.outcome().equals("running")));
 		}
 		assertThat(this.runs).hasSize(2).noneMatch((run) -> run.endsWith("null"));
-		assertThat(output).doesNotContain("WARN");
+		assertThat(this.log.warnings()).isEmpty();
 	}
 
 	@Test
@@ -303,7 +308,7 @@ class TasksInCodeTests {
 		SimpleAsyncTaskScheduler scheduler = (SimpleAsyncTaskScheduler) scheduler("thread for each task");
 		Billing billing = start(scheduler, (tasks, ignored) -> tasks.hasTasks()).getBean(Billing.class);
 		billing.invoices();
-		assertThat(output).doesNotContain("WARN");
+		assertThat(this.log.warnings()).isEmpty();
 		scheduler.schedule(billing::invoices, DAILY);
 		awaitCalls(2);
 		assertThat(this.runs).hasSize(2);

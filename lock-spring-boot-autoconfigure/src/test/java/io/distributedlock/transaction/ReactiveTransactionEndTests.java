@@ -11,6 +11,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.testsupport.OwnLog;
 import io.distributedlock.transaction.ReactiveTransactionScopesTests.RecordingTransactions;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
@@ -22,6 +23,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
+import reactor.test.scheduler.VirtualTimeScheduler;
 import reactor.util.context.Context;
 
 import org.springframework.boot.test.util.TestPropertyValues;
@@ -115,14 +117,24 @@ class ReactiveTransactionEndTests {
 
 	@Test
 	void lockOutlastsANestedCommitIfTheRollbackOfACancelledCallEndsFirst() {
-		Disposable call = this.stock.sell(nested()).subscribe();
-		this.manager.reply = Sinks.empty();
-		this.manager.reply.tryEmitEmpty();
-		call.dispose();
-		LockSpec briefly = LockSpec.of("stock").withWaitTime(Duration.ofMillis(50));
-		assertThat(this.context.getBean(LockOperations.class).tryAcquire(briefly).map(LockLease::release)).isEmpty();
-		this.context.getBean(LockTemplate.class).forceRelease("stock");
-		awaitHeld(false);
+		VirtualTimeScheduler time = VirtualTimeScheduler.getOrSet();
+		try (OwnLog log = new OwnLog()) {
+			Disposable call = this.stock.sell(nested()).subscribe();
+			this.manager.reply = Sinks.empty();
+			this.manager.reply.tryEmitEmpty();
+			call.dispose();
+			time.advanceTimeBy(Duration.ofSeconds(29));
+			LockSpec briefly = LockSpec.of("stock").withWaitTime(Duration.ofMillis(50));
+			assertThat(this.context.getBean(LockOperations.class).tryAcquire(briefly).map(LockLease::release))
+				.isEmpty();
+			// Spring never reports the end of that commit
+			time.advanceTimeBy(Duration.ofSeconds(1));
+			awaitHeld(false);
+			assertThat(log.warnings()).singleElement().asString().contains("'stock'", "has not completed 30 s after");
+		}
+		finally {
+			VirtualTimeScheduler.reset();
+		}
 	}
 
 	@Test

@@ -5,25 +5,21 @@ import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
-import org.junit.jupiter.api.extension.ExtendWith
-import org.springframework.boot.test.system.CapturedOutput
-import org.springframework.boot.test.system.OutputCaptureExtension
 
 /**
  * Tests for the warning of calls that bypass the proxy, in the code that Kotlin generates.
  */
-@ExtendWith(OutputCaptureExtension::class)
 class KotlinSelfCallsTests {
 
 	@Test
-	fun findsCallsWithDefaultArgumentsAndInCallbacks(output: CapturedOutput) {
-		assertThat(StartWarnings.selfCalls(output, Blocking::class.java))
+	fun findsCallsWithDefaultArgumentsAndInCallbacks() {
+		assertThat(StartWarnings.selfCalls(Blocking::class.java))
 			.containsExactlyInAnyOrder("defaults > pay", "lambda > pay", "reference > ship", "otherKey > pay")
 	}
 
 	@Test
-	fun followsKeysAcrossSuspensions(output: CapturedOutput) {
-		assertThat(StartWarnings.selfCalls(output, Suspending::class.java))
+	fun followsKeysAcrossSuspensions() {
+		assertThat(StartWarnings.selfCalls(Suspending::class.java))
 			.containsExactlyInAnyOrder("unlocked > pay", "scoped > pay", "otherKey > pay")
 	}
 
