@@ -86,7 +86,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	@Test
 	void asynchronousErrorNamesTheHolder() {
 		try (LockLease held = this.there.acquire(this.spec)) {
-			assertThat(this.here.acquireAsync(this.spec)).failsWithin(Duration.ofSeconds(2))
+			assertThat(this.here.acquireAsync(this.spec)).failsWithin(PATIENCE)
 				.withThrowableThat()
 				.havingCause()
 				.isInstanceOfSatisfying(LockNotAcquiredException.class, (ex) -> {
@@ -312,16 +312,16 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	@Test
 	void stopEndsAsynchronousWaitsAndLeavesAsynchronousLeasesToExpire() {
 		LockLease held = get(this.here.acquireAsync(this.spec));
-		CompletableFuture<LockLease> waiter = this.here.acquireAsync(patient());
+		CompletableFuture<LockLease> waiter = this.here.acquireAsync(this.spec.withWaitTime(Duration.ofMinutes(5)));
 		this.here.stop();
-		assertThat(waiter).failsWithin(Duration.ofSeconds(2))
+		assertThat(waiter).failsWithin(PATIENCE)
 			.withThrowableThat()
 			.havingCause()
 			.isInstanceOf(LockClosedException.class);
 		assertThat(held.isHeld()).isFalse();
 		assertThat(get(held.releaseAsync())).isEqualTo(ReleaseOutcome.LOST);
 		assertThat(get(this.there.tryAcquireAsync(this.spec))).isEmpty();
-		assertThat(this.here.acquireAsync(this.spec)).failsWithin(Duration.ofSeconds(2))
+		assertThat(this.here.acquireAsync(this.spec)).failsWithin(PATIENCE)
 			.withThrowableThat()
 			.havingCause()
 			.isInstanceOf(LockClosedException.class);

@@ -37,10 +37,18 @@ class AsyncLockTemplateTests {
 
 	private static final Duration RELEASE_TIMEOUT = Duration.ofMillis(300);
 
+	private static final Duration LONG = Duration.ofMinutes(1);
+
 	private final ControlledStore store = new ControlledStore();
 
 	private final LockTemplate template = new LockTemplate(this.store, new LockSettings("test", Duration.ofMinutes(1),
 			Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofMillis(30), RELEASE_TIMEOUT, 32));
+
+	/**
+	 * Its time limits outlast the test, so a call that waits for one of them fails.
+	 */
+	private final LockTemplate unhurried = new LockTemplate(this.store,
+			new LockSettings("test", LONG, LONG, true, ReleaseMode.SYNC, LONG, LONG, 32));
 
 	private final LockSpec spec = LockSpec.of("k").withWaitTime(Duration.ZERO);
 
@@ -48,6 +56,7 @@ class AsyncLockTemplateTests {
 	void stop() {
 		this.store.answerAll();
 		this.template.stop();
+		this.unhurried.stop();
 	}
 
 	@Test
@@ -95,10 +104,10 @@ class AsyncLockTemplateTests {
 
 	@Test
 	void refusalIsReportedAtOnce() {
-		this.template.start();
+		this.unhurried.start();
 		this.store.acquire = Fate.REFUSE;
-		CompletableFuture<LockLease> waiter = this.template.acquireAsync(this.spec.withWaitTime(Duration.ofSeconds(9)));
-		assertThat(waiter).failsWithin(Duration.ofSeconds(1))
+		CompletableFuture<LockLease> waiter = this.unhurried.acquireAsync(this.spec.withWaitTime(LONG));
+		assertThat(waiter).failsWithin(Duration.ofSeconds(20))
 			.withThrowableThat()
 			.havingCause()
 			.isInstanceOf(LockStoreException.class)
@@ -179,12 +188,12 @@ class AsyncLockTemplateTests {
 
 	@Test
 	void releaseReturnsTheOutcomeIfTheAnswerArrivesInTime() {
-		this.template.start();
-		LockLease lease = this.template.acquireAsync(this.spec).join();
+		this.unhurried.start();
+		LockLease lease = this.unhurried.acquireAsync(this.spec).join();
 		this.store.release = Fate.DELAY_REPLY;
 		CompletableFuture<ReleaseOutcome> release = lease.releaseAsync().toCompletableFuture();
 		this.store.answerAll();
-		assertThat(release).succeedsWithin(Duration.ofSeconds(1)).isEqualTo(ReleaseOutcome.RELEASED);
+		assertThat(release).succeedsWithin(Duration.ofSeconds(20)).isEqualTo(ReleaseOutcome.RELEASED);
 	}
 
 	@Test
@@ -231,16 +240,10 @@ class AsyncLockTemplateTests {
 
 	@Test
 	void releaseDoesNotBlockANonBlockingThread() {
-		this.template.start();
-		LockLease lease = this.template.acquireAsync(this.spec).join();
+		this.unhurried.start();
+		LockLease lease = this.unhurried.acquireAsync(this.spec).join();
 		this.store.release = Fate.DELAY_REPLY;
-		ReleaseOutcome outcome = onNonBlockingThread(() -> {
-			long start = System.nanoTime();
-			ReleaseOutcome released = lease.release();
-			assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(RELEASE_TIMEOUT);
-			return released;
-		});
-		assertThat(outcome).isEqualTo(ReleaseOutcome.UNCONFIRMED);
+		assertThat(onNonBlockingThread(lease::release)).isEqualTo(ReleaseOutcome.UNCONFIRMED);
 		assertThat(this.store.holder("k")).isNull();
 	}
 

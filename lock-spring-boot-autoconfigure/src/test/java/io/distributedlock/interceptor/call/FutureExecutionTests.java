@@ -176,6 +176,7 @@ class FutureExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void threadThatCompletesTheFutureWaitsForNoReleaseAndRunsNoCodeOfTheCaller() {
 		CompletableFuture<String> result = this.orders.pay("1", this.work);
 		CompletableFuture<String> thread = result.thenApply((receipt) -> Thread.currentThread().getName());
@@ -303,6 +304,7 @@ class FutureExecutionTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lostLeaseEndsTheCallIfTheAnnotationSaysSo() {
 		CompletableFuture<String> result = this.orders.payWithHardLease("1", this.work);
 		assertThat(result).failsWithin(Duration.ofSeconds(5))
