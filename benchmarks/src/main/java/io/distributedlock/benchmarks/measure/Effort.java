@@ -41,7 +41,7 @@ public record Effort(int rounds, int longRounds, Duration warmUp, int firstWarmU
 
 	/**
 	 * Return the effort for the {@link AnnotatedCalls} alone.
-	 * @return about five minutes
+	 * @return about six minutes
 	 */
 	public static Effort headline() {
 		Effort standard = standard();
