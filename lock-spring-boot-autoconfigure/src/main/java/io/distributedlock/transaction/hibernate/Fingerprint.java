@@ -73,7 +73,7 @@ final class Fingerprint {
 			set(index, value, known != value);
 			// To load a collection is no change
 			LoadedCollection loaded = LoadedCollection.of(this.session, collectionType, value);
-			Object rows = (loaded != null && loaded.hasWrites()) ? loaded.currentRows() : null;
+			Object rows = (loaded != null && loaded.hasWrites()) ? loaded.fingerprint() : null;
 			int rowsIndex = next();
 			set(rowsIndex, rows, !Objects.equals(rows, this.parts.get(rowsIndex)));
 		}

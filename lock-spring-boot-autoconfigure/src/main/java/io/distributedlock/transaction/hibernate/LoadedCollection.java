@@ -126,8 +126,26 @@ final class LoadedCollection {
 				? CollectionRows.of(snapshot, this.persister, elementType(), this.session.getFactory()) : currentRows();
 	}
 
-	CollectionRows currentRows() {
+	private CollectionRows currentRows() {
 		return rows(this.collection);
+	}
+
+	/**
+	 * Return a value that is equal until the application changes the collection. Entities
+	 * count as instances, because Hibernate gives a new one its id later.
+	 */
+	Object fingerprint() {
+		if (!elementType().isEntityType()) {
+			return currentRows();
+		}
+		Map<Link, Integer> links = new HashMap<>();
+		Iterator<?> entries = this.collection.entries(this.persister);
+		for (int i = 0; entries.hasNext(); i++) {
+			Object each = entries.next();
+			Object index = this.persister.hasIndex() ? this.collection.getIndex(each, i, this.persister) : null;
+			links.merge(new Link(index, this.collection.getElement(each)), 1, Integer::sum);
+		}
+		return links;
 	}
 
 	private CollectionRows rows(PersistentCollection<?> source) {
@@ -353,6 +371,20 @@ final class LoadedCollection {
 	}
 
 	private record Row(int position, @Nullable Object index, Value element) {
+	}
+
+	private record Link(@Nullable Object index, @Nullable Object entity) {
+
+		@Override
+		public boolean equals(@Nullable Object other) {
+			return other instanceof Link that && this.entity == that.entity && Objects.equals(this.index, that.index);
+		}
+
+		@Override
+		public int hashCode() {
+			return System.identityHashCode(this.entity);
+		}
+
 	}
 
 }

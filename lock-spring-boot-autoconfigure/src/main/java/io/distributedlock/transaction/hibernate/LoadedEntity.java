@@ -416,12 +416,17 @@ final class LoadedEntity {
 					() -> "A setter or callback of %s changes a collection when the entity is loaded"
 						.formatted(owner.persister.getEntityName()));
 		}
-		LoadedCollection.reload(owners.stream().flatMap((owner) -> owner.unchangedCollections.stream()).toList(),
-				query);
-		// An array has no wrapper: Hibernate must assign it again
+		LoadedCollection.reload(owners.stream().flatMap(LoadedEntity::reloadableCollections).toList(), query);
 		owners.stream()
-			.filter((owner) -> owner.unchangedCollections.stream().anyMatch(LoadedCollection::isArray))
+			.filter((owner) -> owner.reloadableCollections().anyMatch(LoadedCollection::isArray))
 			.forEach(LoadedEntity::reloadRow);
+	}
+
+	/**
+	 * An array has no wrapper, so Hibernate must assign it again with the row.
+	 */
+	private Stream<LoadedCollection> reloadableCollections() {
+		return this.unchangedCollections.stream().filter((collection) -> !collection.isArray() || isReloadable());
 	}
 
 	Stream<LoadedCollection> replacedCollections() {

@@ -59,7 +59,7 @@ final class Refresher {
 		for (TrackedEntity entity : NamedEntities.of(call, this.entities)) {
 			boolean fromThisConnection = connected
 					&& (!this.session.isTransactionInProgress() || entity.lockMode() != LockMode.NONE);
-			if (entity.canBeNewerFor(code) && isReloadable(entity, code) && !code.hasSnapshot()
+			if (entity.canBeNewerFor(code) && inspectAndReport(entity, code).isReloadable() && !code.hasSnapshot()
 					&& (!routed || fromThisConnection) && !entity.isVersioned() && !entity.entry().isReadOnly()) {
 				due.add(entity);
 			}
@@ -88,7 +88,8 @@ final class Refresher {
 			LockedCode code) {
 		read.forEach((entity) -> entity.askedBy(code));
 		List<TrackedEntity> due = read.stream()
-			.filter((entity) -> (entity.canBeNewerFor(code) || locked.contains(entity)) && isReloadable(entity, code))
+			.filter((entity) -> (entity.canBeNewerFor(code) || locked.contains(entity))
+					&& entity.isRefreshable(inspectAndReport(entity, code)))
 			.toList();
 		refresh(due, Reason.READ, query, code);
 		Set<TrackedEntity> seen = new HashSet<>(read);
@@ -97,13 +98,13 @@ final class Refresher {
 				.filter((owner) -> owner.type().hasCollections() && owner.hasRow() && !owner.isOlderThan(code))
 				.flatMap((owner) -> owner.inspect().children())
 				.flatMap((element) -> Stream.ofNullable(this.entities.find(element)))
-				.filter((child) -> child.canBeNewerFor(code) && seen.add(child) && child.inspect().isReloadable())
+				.filter((child) -> child.canBeNewerFor(code) && seen.add(child) && child.isRefreshable(child.inspect()))
 				.toList();
 			refresh(level, Reason.ELEMENT, query, code);
 		}
 	}
 
-	private static boolean isReloadable(TrackedEntity entity, LockedCode code) {
+	private static LoadedEntity inspectAndReport(TrackedEntity entity, LockedCode code) {
 		// A change of the locked code itself is left to the guard
 		entity.noteChanges(code);
 		LoadedEntity loaded = entity.inspect();
@@ -114,7 +115,7 @@ final class Refresher {
 							+ "is not dropped. If the lock protects this entity, change it only inside the lock.")
 						.formatted(entity.type().getEntityName()));
 		}
-		return loaded.isReloadable();
+		return loaded;
 	}
 
 	/**
@@ -136,7 +137,11 @@ final class Refresher {
 			return;
 		}
 		Map<EntityPersister, List<TrackedEntity>> byType = new LinkedHashMap<>();
-		due.forEach((entity) -> byType.computeIfAbsent(entity.type(), (type) -> new ArrayList<>()).add(entity));
+		for (TrackedEntity entity : due) {
+			// A refresh accepts all changes, so their author must be known by then
+			entity.noteChanges(code);
+			byType.computeIfAbsent(entity.type(), (type) -> new ArrayList<>()).add(entity);
+		}
 		Map<TrackedEntity, String> problems = new LinkedHashMap<>();
 		whileActive(() -> byType.values().forEach((group) -> this.tables.read(this.session, group.get(0), () -> {
 			Map<TrackedEntity, LoadedEntity> current = new LinkedHashMap<>();
@@ -144,9 +149,10 @@ final class Refresher {
 			for (Map.Entry<TrackedEntity, Boolean> each : compare(group, reason, query != null, problems).entrySet()) {
 				TrackedEntity entity = each.getKey();
 				LoadedEntity before = entity.inspect();
-				if (!each.getValue() || reloadRow(entity, before, reason, problems)) {
+				boolean withRow = each.getValue() && !entity.keepsRow(before);
+				if (!withRow || reloadRow(entity, before, reason, problems)) {
 					current.put(entity, before);
-					anyChanged |= each.getValue() && !before.hasValuesOf(entity.inspect());
+					anyChanged |= withRow && !before.hasValuesOf(entity.inspect());
 				}
 			}
 			try {

@@ -26,6 +26,13 @@ final class TrackedEntity {
 
 	private long readAt;
 
+	/**
+	 * When its row was last reloaded. The caller may have got older data back since.
+	 */
+	private long rowReloadedAt;
+
+	private GivenBack givenBack = GivenBack.NOTHING;
+
 	private final Fingerprint fingerprint;
 
 	/**
@@ -129,6 +136,22 @@ final class TrackedEntity {
 		LockMode mode = lockMode();
 		return isOlderThan(code) && (!code.hasSnapshot() || mode == LockMode.NONE) && mode != LockMode.OPTIMISTIC
 				&& mode != LockMode.OPTIMISTIC_FORCE_INCREMENT;
+	}
+
+	/**
+	 * Return whether a refresh is safe. What the caller has only got back is refreshed
+	 * despite other changes, or the next locked code would see older data than the last.
+	 */
+	boolean isRefreshable(LoadedEntity loaded) {
+		return loaded.isReloadable() || this.givenBack == GivenBack.COLLECTIONS
+				|| (this.givenBack == GivenBack.ALL && !loaded.hasChangedAttribute() && !loaded.hasChanges());
+	}
+
+	/**
+	 * Return whether a refresh must leave the row alone, and reload only collections.
+	 */
+	boolean keepsRow(LoadedEntity loaded) {
+		return this.givenBack == GivenBack.COLLECTIONS && !loaded.isReloadable();
 	}
 
 	/**
@@ -266,7 +289,11 @@ final class TrackedEntity {
 		List<ReplacedValue> earlierReplaced = this.replaced;
 		int changed = this.timesChanged;
 		acceptChanges();
-		this.readAt = now;
+		if (!keepsRow(before)) {
+			this.rowReloadedAt = now;
+		}
+		this.readAt = this.rowReloadedAt;
+		this.givenBack = GivenBack.NOTHING;
 		this.replaced = new ArrayList<>(earlierReplaced);
 		this.replaced.addAll(before.replacedValues(code.call()));
 		Object version = this.entry.getVersion();
@@ -290,9 +317,19 @@ final class TrackedEntity {
 			}
 			if (before.restoreCollections(whole, returned) || whole) {
 				this.readAt = earlierRead;
+				this.givenBack = whole ? GivenBack.ALL : GivenBack.COLLECTIONS;
 				acceptChanges();
 			}
 		});
+	}
+
+	/**
+	 * Which of its old data the caller has got back after the last reload.
+	 */
+	private enum GivenBack {
+
+		NOTHING, COLLECTIONS, ALL
+
 	}
 
 }

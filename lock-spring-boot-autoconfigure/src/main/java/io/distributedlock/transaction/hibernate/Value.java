@@ -11,6 +11,7 @@ import org.hibernate.metamodel.mapping.ModelPart;
 import org.hibernate.property.access.internal.PropertyAccessStrategyBackRefImpl;
 import org.hibernate.type.BasicType;
 import org.hibernate.type.ComponentType;
+import org.hibernate.type.EntityType;
 import org.hibernate.type.Type;
 import org.hibernate.type.descriptor.java.spi.FormatMapperBasedJavaType;
 import org.jspecify.annotations.Nullable;
@@ -105,7 +106,14 @@ record Value(@Nullable Object value, Type type, @Nullable ModelPart mapping, Ses
 		}
 		// A mutable value may be equal by its column alone
 		return (this.value == null || !isKnown(this.value) || this.type.isCollectionType() || this.type.isAnyType()
-				|| this.type.isMutable()) ? 0 : this.type.getHashCode(this.value, this.factory);
+				|| this.type.isMutable() || lacksId(this.value)) ? 0 : this.type.getHashCode(this.value, this.factory);
+	}
+
+	private boolean lacksId(Object candidate) {
+		return this.type instanceof EntityType association && this.factory.getMappingMetamodel()
+			.getEntityDescriptor(association.getAssociatedEntityName())
+			.getIdentifierMapping()
+			.getIdentifier(candidate) == null;
 	}
 
 }

@@ -1,0 +1,268 @@
+package io.distributedlock.transaction;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+import jakarta.persistence.CascadeType;
+import jakarta.persistence.ElementCollection;
+import jakarta.persistence.Entity;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.GeneratedValue;
+import jakarta.persistence.Id;
+import jakarta.persistence.JoinColumn;
+import jakarta.persistence.ManyToMany;
+import jakarta.persistence.ManyToOne;
+import jakarta.persistence.OneToMany;
+import jakarta.persistence.OrderColumn;
+import jakarta.persistence.Version;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+import org.springframework.dao.OptimisticLockingFailureException;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.SharedEntityManagerCreator;
+import org.springframework.transaction.support.TransactionTemplate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+/**
+ * Tests for an entity that passes between a caller and locked code with changes that are
+ * not flushed yet.
+ */
+@Tag("full")
+class SeveralLockedCallsTests extends AbstractJpaTests {
+
+	private static final EntityManagerFactory COURSES = factory("create", Course.class, Seat.class, Note.class,
+			Room.class, Desk.class);
+
+	private static final String ADD_SEAT = "insert into Seat (id, course_id) values (2, 1)";
+
+	private static final String ADD_DESK = "insert into Desk (id, room_id) values (2, 1); "
+			+ "update Room set version = 1, visits = 10";
+
+	private final EntityManager courses = SharedEntityManagerCreator.createSharedEntityManager(COURSES);
+
+	private final TransactionTemplate courseTransaction = new TransactionTemplate(new JpaTransactionManager(COURSES));
+
+	@AfterAll
+	static void close() {
+		COURSES.close();
+	}
+
+	@BeforeEach
+	void fillCourses() {
+		commit("""
+				delete from Course_Note; delete from Note; delete from Seat; delete from Course_days; delete from Course;
+				delete from Desk; delete from Room;
+				insert into Course (id, requests) values (1, 0);
+				insert into Seat (id, course_id) values (1, 1);
+				insert into Room (id, version, visits) values (1, 0, 0);
+				insert into Desk (id, room_id) values (1, 1)""");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "any", "another" })
+	void nextCallGetsCurrentCollectionsThoughTheFirstHasChangedAnAttribute(String key) {
+		for (Supplier<Course> read : List.<Supplier<Course>>of(this::course,
+				() -> this.courses.createQuery("from Course", Course.class).getSingleResult())) {
+			fillCourses();
+			after(ADD_SEAT, () -> {
+				inLock(() -> course().requests++);
+				assertThat(course().seats).as("what the caller has read").hasSize(1);
+				assertThat(locked(key, () -> read.get().seats.size())).isEqualTo(2);
+				inLock(() -> course().requests += course().seats.size());
+			});
+			assertThat(column("select requests from Course")).containsExactly("3");
+		}
+	}
+
+	@Test
+	void nextCallGetsCurrentCollectionsThoughTheCallerHasChangedAnAttribute() {
+		after(ADD_SEAT, () -> {
+			inLock(this::course);
+			course().requests = 5;
+			inLock(() -> assertThat(course().seats).hasSize(2));
+		});
+		assertThat(column("select requests from Course")).containsExactly("5");
+	}
+
+	@Test
+	void reloadOfCollectionsDoesNotHideTheChangeOfARowFromTheGuard() {
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> after(ADD_SEAT, () -> {
+			inLock(() -> course().requests++);
+			commit("update Course set requests = 50");
+			locked("another", () -> course().requests++);
+		}));
+		assertThat(column("select requests from Course")).containsExactly("50");
+	}
+
+	@Test
+	void nextCallGetsCurrentCollectionsOfAVersionedEntity() {
+		after(ADD_DESK, () -> {
+			inLock(() -> room().visits++);
+			inLock(() -> room().visits += room().desks.size());
+		});
+		assertThat(column("select visits || '/' || version from Room")).containsExactly("13/2");
+	}
+
+	@Test
+	void nextCallGetsTheCurrentVersionThoughTheFirstHasRemovedAChild() {
+		after(ADD_DESK, () -> {
+			inLock(() -> room().desks.removeIf((desk) -> desk.id == 1));
+			inLock(() -> room().visits += room().desks.size());
+		});
+		assertThat(column("select visits from Room")).containsExactly("11");
+		assertThat(column("select id from Desk")).containsExactly("2");
+	}
+
+	@Test
+	void nextCallDoesNotHideAChangeThatTheCallerHasMadeToAnOldVersion() {
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> after(ADD_DESK, () -> {
+			inLock(this::room);
+			room().notes.add(new Note());
+			inLock(this::room);
+		}));
+		assertThat(column("select id from Note")).isEmpty();
+	}
+
+	@Test
+	void childrenWithoutAnIdCanBeAddedAnywhere() {
+		for (Consumer<Course> add : List.<Consumer<Course>>of((course) -> course.notes.add(new Note()),
+				(course) -> course.shared.add(new Note()))) {
+			fillCourses();
+			Runnable step = () -> add.accept(course());
+			after(ADD_SEAT, () -> {
+				step.run();
+				inLock(step);
+				inLock(step);
+				step.run();
+			});
+			inView(COURSES, (view) -> {
+				Course course = course();
+				inLock(() -> inCourseTransaction(step));
+				inLock(() -> inCourseTransaction(() -> add.accept(course)));
+			});
+			assertThat(column("select id from Note")).hasSize(6);
+		}
+	}
+
+	@Test
+	void idThatAChildGetsLaterIsNoChangeOfTheCaller() {
+		after(ADD_DESK, () -> {
+			inLock(() -> room().notes.addAll(List.of(new Note(), new Note())));
+			this.courses.persist(room());
+		});
+		assertThat(column("select id from Note")).hasSize(2);
+	}
+
+	private void after(String write, Runnable caller) {
+		inCourseTransaction(() -> {
+			assertThat(course().seats).hasSize(1);
+			assertThat(course().days).isEmpty();
+			assertThat(room().desks).hasSize(1);
+			commit(write);
+			caller.run();
+		});
+	}
+
+	private void inCourseTransaction(Runnable action) {
+		this.courseTransaction.executeWithoutResult((status) -> action.run());
+	}
+
+	private Course course() {
+		return this.courses.find(Course.class, 1L);
+	}
+
+	private Room room() {
+		return this.courses.find(Room.class, 1L);
+	}
+
+	@Entity(name = "Course")
+	static class Course {
+
+		@Id
+		long id;
+
+		int requests;
+
+		@OneToMany(mappedBy = "course")
+		List<Seat> seats = new ArrayList<>();
+
+		/**
+		 * Only a reload of the row can replace an array.
+		 */
+		@ElementCollection
+		@OrderColumn
+		String[] days = {};
+
+		@OneToMany(cascade = CascadeType.ALL)
+		@JoinColumn(name = "course")
+		List<Note> notes = new ArrayList<>();
+
+		@ManyToMany(cascade = CascadeType.PERSIST)
+		Set<Note> shared = new HashSet<>();
+
+	}
+
+	@Entity(name = "Seat")
+	static class Seat {
+
+		@Id
+		long id;
+
+		@ManyToOne
+		Course course;
+
+	}
+
+	@Entity(name = "Note")
+	static class Note {
+
+		@Id
+		@GeneratedValue
+		Long id;
+
+	}
+
+	@Entity(name = "Room")
+	static class Room {
+
+		@Id
+		long id;
+
+		@Version
+		int version;
+
+		int visits;
+
+		@OneToMany(mappedBy = "room", cascade = CascadeType.ALL, orphanRemoval = true)
+		List<Desk> desks = new ArrayList<>();
+
+		@OneToMany(cascade = CascadeType.ALL)
+		@JoinColumn(name = "room")
+		Set<Note> notes = new HashSet<>();
+
+	}
+
+	@Entity(name = "Desk")
+	static class Desk {
+
+		@Id
+		long id;
+
+		@ManyToOne
+		Room room;
+
+	}
+
+}
