@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
@@ -133,6 +134,23 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 			inLock(this::room);
 		}));
 		assertThat(column("select id from Note")).isEmpty();
+	}
+
+	@Test
+	void warnsOfACollectionThatStaysOldBecauseTheCallerHasChangedIt(CapturedOutput output) {
+		this.locks
+			.setTransactionHooks(new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, true));
+		after(ADD_SEAT, () -> {
+			inLock(() -> course().seats.clear());
+			locked("another", this::course);
+		});
+		assertThat(output).doesNotContain(WARNING);
+		fillCourses();
+		after(ADD_SEAT, () -> {
+			course().seats.clear();
+			inLock(this::course);
+		});
+		assertThat(output).containsOnlyOnce(WARNING).contains("$Course has unsaved changes");
 	}
 
 	@Test

@@ -222,6 +222,10 @@ final class LoadedEntity {
 		return !this.attributeChanged && (this.changedCollections.isEmpty() || !isVersioned(this.persister));
 	}
 
+	boolean hasChangedCollection() {
+		return !this.changedCollections.isEmpty();
+	}
+
 	boolean hasChangedAttribute() {
 		return this.attributeChanged;
 	}

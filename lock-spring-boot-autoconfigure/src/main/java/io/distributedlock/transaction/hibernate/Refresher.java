@@ -108,12 +108,22 @@ final class Refresher {
 		// A change of the locked code itself is left to the guard
 		entity.noteChanges(code);
 		LoadedEntity loaded = entity.inspect();
-		if (!loaded.isReloadable() && entity.changedBlindlyBy() == null && entity.lockMode() != LockMode.WRITE
-				&& !code.call().isUnderOtherLock()) {
+		if (entity.changedBlindlyBy() != null || entity.lockMode() == LockMode.WRITE
+				|| code.call().isUnderOtherLock()) {
+			return loaded;
+		}
+		if (!loaded.isReloadable()) {
 			report(code, loaded.hasChangedAttribute() || !entity.lacksVersionColumn(),
 					("an entity of type %s was changed before the lock, and keeps its old data so that the change "
 							+ "is not dropped. If the lock protects this entity, change it only inside the lock.")
 						.formatted(entity.type().getEntityName()));
+		}
+		else if (loaded.hasChangedCollection()) {
+			// Released programs take such locks with stale-reads=fail
+			code.call()
+				.reportWithoutRefusing(("a collection of an entity of type %s has unsaved changes, and keeps its old "
+						+ "elements. If the lock protects it, change it only inside the lock, after finding the entity.")
+					.formatted(entity.type().getEntityName()));
 		}
 		return loaded;
 	}
