@@ -119,19 +119,17 @@ final class Refresher {
 						.formatted(entity.type().getEntityName()));
 		}
 		else if (loaded.hasChangedCollection()) {
-			// Released programs take such locks with stale-reads=fail
-			code.call()
-				.reportWithoutRefusing(("a collection of an entity of type %s has unsaved changes, and keeps its old "
-						+ "elements. If the lock protects it, change it only inside the lock, after finding the entity.")
-					.formatted(entity.type().getEntityName()));
+			report(code, false, ("a collection of an entity of type %s has unsaved changes, and keeps its old "
+					+ "elements. If the lock protects it, change it only inside the lock, after finding the entity.")
+				.formatted(entity.type().getEntityName()));
 		}
 		return loaded;
 	}
 
 	/**
-	 * Report old data. If the data stays old only because of optimistic locking without a
-	 * version column, the lock is not refused: released programs take such locks with
-	 * {@code stale-reads=fail}.
+	 * Report old data. If only optimistic locking without a version column or a changed
+	 * collection of an unversioned entity keeps it old, the lock is not refused: released
+	 * programs take such locks with {@code stale-reads=fail}.
 	 */
 	private static void report(LockedCode code, boolean refusable, String problem) {
 		if (refusable) {
