@@ -5,9 +5,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 
@@ -17,8 +15,6 @@ import io.distributedlock.LockMode;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
-import io.distributedlock.LockStoreUnavailableException;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A thread that acquires, holds and releases locks in all possible ways.
@@ -188,22 +184,8 @@ final class ChaosWorker extends Thread {
 
 	private Outcome acquireAsync(LockSpec spec) throws Exception {
 		CompletableFuture<Optional<LockLease>> future = this.locks.tryAcquireAsync(spec);
-		long patience = (this.random.nextInt(3) > 0) ? GIVE_UP.toMillis() : this.random.nextInt(300);
-		try {
-			return Outcome.of(future.get(patience, TimeUnit.MILLISECONDS));
-		}
-		catch (TimeoutException ex) {
-			if (patience == GIVE_UP.toMillis()) {
-				throw ex;
-			}
-			return future.cancel(true) ? new Outcome("cancelled", null) : Outcome.of(future.get());
-		}
-		catch (ExecutionException ex) {
-			if (ex.getCause() instanceof LockStoreException failure) {
-				return Outcome.of(failure);
-			}
-			throw ex;
-		}
+		return (this.random.nextInt(3) > 0) ? Outcome.await(future, GIVE_UP)
+				: Outcome.awaitOrCancel(future, Duration.ofMillis(this.random.nextInt(300)));
 	}
 
 	/**
@@ -227,24 +209,6 @@ final class ChaosWorker extends Thread {
 		long from = System.nanoTime();
 		String outcome = lease.release().name();
 		this.history.wait("release-" + outcome, from, System.nanoTime(), RELEASE_TIMEOUT.plus(PUNCTUALITY));
-	}
-
-	/**
-	 * The outcome of an attempt.
-	 *
-	 * @param name the outcome in one word
-	 * @param lease the lease, if there is one
-	 */
-	private record Outcome(String name, @Nullable LockLease lease) {
-
-		static Outcome of(Optional<LockLease> acquired) {
-			return acquired.map((lease) -> new Outcome("acquired", lease)).orElse(new Outcome("busy", null));
-		}
-
-		static Outcome of(LockStoreException failure) {
-			return new Outcome((failure instanceof LockStoreUnavailableException) ? "unavailable" : "refused", null);
-		}
-
 	}
 
 }
