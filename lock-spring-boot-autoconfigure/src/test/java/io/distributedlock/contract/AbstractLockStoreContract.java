@@ -71,6 +71,14 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 		return true;
 	}
 
+	/**
+	 * Return the time to live of a lease whose end a test waits for. A quorum needs more,
+	 * because its nodes must vote within half of it.
+	 */
+	protected Duration shortTtl() {
+		return SHORT;
+	}
+
 	@Test
 	@Tag("full")
 	void jobRecordIsWrittenByTheHolderOnlyAndOutlivesTheLock() {
@@ -117,7 +125,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void ownerGetsHigherTokensAfterItsLeaseHasEnded() {
-		long token = granted(acquire("a", SHORT));
+		long token = granted(acquire("a", shortTtl()));
 		awaitFree();
 		assertThat(granted(acquire("a", LONG))).isGreaterThan(token);
 		assertThat(inspect().holder()).isEqualTo("a");
@@ -149,7 +157,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void lateReleaseDoesNotTouchTheNextHolder() {
-		acquire("a", SHORT);
+		acquire("a", shortTtl());
 		awaitFree();
 		long token = granted(acquire("b", LONG));
 		assertThat(release("a")).isFalse();
@@ -162,7 +170,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void lockIsFreeWhenItsTimeToLiveIsOver() {
-		acquire("a", SHORT);
+		acquire("a", shortTtl());
 		Awaitility.await()
 			.atMost(Duration.ofSeconds(2))
 			.pollInterval(Duration.ofMillis(10))
@@ -179,7 +187,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	void renewalNeverShortensALease() {
 		acquire("a", LONG);
-		assertThat(renew("a", SHORT)).isTrue();
+		assertThat(renew("a", Duration.ofSeconds(10))).isTrue();
 		assertThat(inspect().remaining()).isGreaterThan(Duration.ofSeconds(20));
 	}
 
@@ -196,7 +204,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void renewalDoesNotResurrectAnEndedLease() {
-		acquire("a", SHORT);
+		acquire("a", shortTtl());
 		awaitFree();
 		assertThat(renew("a", LONG)).isFalse();
 		assertThat(inspect().holder()).isNull();
@@ -264,7 +272,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void fencingTokenRisesAfterALeaseHasEnded() {
-		long first = granted(acquire("a", SHORT));
+		long first = granted(acquire("a", shortTtl()));
 		awaitFree();
 		assertThat(granted(acquire("b", LONG))).isGreaterThan(first);
 	}

@@ -119,6 +119,11 @@ class Lua54ContractIntegrationTests {
 			return false;
 		}
 
+		@Override
+		protected Duration shortTtl() {
+			return Duration.ofMillis(800);
+		}
+
 	}
 
 }

@@ -1,5 +1,7 @@
 package io.distributedlock.redis.redlock;
 
+import java.time.Duration;
+
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
 import io.distributedlock.store.LockStore;
@@ -33,6 +35,11 @@ class FiveNodesContractIntegrationTests {
 		@Override
 		protected boolean knowsHoldTimes() {
 			return false;
+		}
+
+		@Override
+		protected Duration shortTtl() {
+			return Duration.ofMillis(800);
 		}
 
 	}

@@ -184,6 +184,8 @@ class RedlockRecoveryIntegrationTests {
 	void lossOfAllKeysOnAMinorityDoesNotLetASecondHolderIn() {
 		awaitAllUp();
 		LockLease lease = this.here.acquire(SPEC.withRenew(true));
+		// The call returns as soon as a majority has voted
+		await().until(() -> this.nodes.lockKeys().size() == 5);
 		// As if their clocks had jumped ahead
 		for (int i = 0; i < 2; i++) {
 			this.nodes.server(i).flushAll();

@@ -216,7 +216,9 @@ class RedlockWaitersIntegrationTests {
 			}
 		});
 		long end = System.nanoTime() + Duration.ofSeconds(5).toNanos();
-		while (System.nanoTime() - end < 0) {
+		long latest = end + Duration.ofSeconds(20).toNanos();
+		// All polls of the other program in that time may find the lock busy by chance
+		while (System.nanoTime() - end < 0 || (theirs.get() == 0 && System.nanoTime() - latest < 0)) {
 			try (LockLease lease = this.template.acquire(SPEC)) {
 				assertThat(lease.isHeld()).isTrue();
 				ours.incrementAndGet();

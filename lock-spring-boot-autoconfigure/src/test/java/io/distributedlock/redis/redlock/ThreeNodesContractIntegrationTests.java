@@ -78,6 +78,11 @@ class ThreeNodesContractIntegrationTests {
 			return false;
 		}
 
+		@Override
+		protected Duration shortTtl() {
+			return Duration.ofMillis(800);
+		}
+
 	}
 
 	@Nested
