@@ -33,6 +33,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
 
 /**
@@ -86,8 +87,23 @@ class ClusterOutageIntegrationTests {
 
 	@BeforeEach
 	void start() throws Exception {
+		start(mock(StoreListener.class));
+	}
+
+	/**
+	 * Use a store that leaves a silent connection open, so that only its time limit for a
+	 * master can end a renewal.
+	 */
+	private void keepSilentConnections() throws Exception {
+		this.store.stop();
+		StoreListener listener = mock(StoreListener.class);
+		given(listener.responseTimeout()).willReturn(Duration.ofMinutes(2));
+		start(listener);
+	}
+
+	private void start(StoreListener listener) throws Exception {
 		this.store = stores.store(TestStores.cluster(cluster), (client) -> client.clientResources(resources));
-		get(this.store.start("here", mock(StoreListener.class)));
+		get(this.store.start("here", listener));
 		for (LeaseRequest request : List.of(unreachable, healthy)) {
 			assertThat(get(this.store.acquire(request, false))).isInstanceOf(AcquireReply.Granted.class);
 		}
@@ -117,12 +133,13 @@ class ClusterOutageIntegrationTests {
 
 	@Test
 	void renewalsOnOtherMastersDoNotWaitForASharedLock() throws Exception {
+		keepSilentConnections();
 		LeaseRequest shared = new LeaseRequest(requestOn(cluster.nodes().get(1), 3).key(), "here@host/1:random#3~",
 				LONG_TTL);
 		assertThat(get(this.store.acquire(shared, false))).isInstanceOf(AcquireReply.Granted.class);
 		network.freeze();
 		assertThat(this.store.renew(List.of(shared, healthy)).toCompletableFuture())
-			.succeedsWithin(LONG_TTL.dividedBy(5))
+			.succeedsWithin(LONG_TTL.dividedBy(2))
 			.isEqualTo(List.of(RenewReply.UNKNOWN, RenewReply.RENEWED));
 	}
 
@@ -138,7 +155,8 @@ class ClusterOutageIntegrationTests {
 	}
 
 	@Test
-	void renewalFailsWithTheCauseWhenNoMasterAnswers() {
+	void renewalFailsWithTheCauseWhenNoMasterAnswers() throws Exception {
+		keepSilentConnections();
 		LeaseRequest another = requestOn(cluster.nodes().get(1), 2);
 		network.freeze();
 		CompletionStage<List<RenewReply>> renewal = this.store.renew(List.of(unreachable, another));

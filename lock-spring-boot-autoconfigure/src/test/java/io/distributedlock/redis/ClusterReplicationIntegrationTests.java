@@ -80,7 +80,7 @@ class ClusterReplicationIntegrationTests {
 		replica.pause();
 		try {
 			assertThatExceptionOfType(LockNotReplicatedException.class)
-				.isThrownBy(() -> this.template.acquire(SPEC.withWaitTime(Duration.ofMillis(500))));
+				.isThrownBy(() -> this.template.acquire(SPEC.withWaitTime(Duration.ofSeconds(1))));
 		}
 		finally {
 			replica.resume();

@@ -1,5 +1,6 @@
 package io.distributedlock.redis;
 
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -190,7 +191,8 @@ class PrimaryChangeIntegrationTests {
 	}
 
 	private static void assertFollowed(LockTemplate locks, LockLease held, RedisServerProcess promoted) {
-		await().until(() -> isSubscribed(promoted));
+		// Sentinel closes the connections of a replica when it promotes it
+		await().ignoreExceptionsInstanceOf(UncheckedIOException.class).until(() -> isSubscribed(promoted));
 		assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
 		assertThat(promoted.cli("GET", "lock:{k}")).isNull();
 		try (LockLease next = locks.acquire(SPEC)) {

@@ -230,8 +230,15 @@ class RedisOutageIntegrationTests {
 	void leaseIsLostBeforeItEndsInAnUnreachableRedis() {
 		LockLease lease = this.template.acquire(PATIENT.withTtl(Duration.ofSeconds(5)));
 		this.proxy.freeze();
-		Awaitility.await().pollInterval(Duration.ofMillis(1)).until(() -> !lease.isHeld());
-		assertThat(lockKeys()).containsExactly("lock:{k}");
+		long left = (Long) this.redis.cli("PTTL", "lock:{k}");
+		long endInRedis = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(left);
+		Awaitility.await().pollInterval(Duration.ofMillis(1)).until(() -> {
+			// In this order, so that a pause of this thread cannot fail the test
+			boolean ended = System.nanoTime() - endInRedis >= 0;
+			boolean held = lease.isHeld();
+			assertThat(ended && held).as("held after its end in Redis").isFalse();
+			return !held;
+		});
 	}
 
 	@Test
@@ -257,7 +264,7 @@ class RedisOutageIntegrationTests {
 	void callersWaitUntilTheServerIsReady() {
 		this.redis.cli("CONFIG", "SET", "maxmemory", "1");
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
-			.isThrownBy(() -> this.template.acquire(SPEC.withWaitTime(Duration.ofMillis(100))))
+			.isThrownBy(() -> this.template.acquire(SPEC.withWaitTime(Duration.ofSeconds(1))))
 			.withMessageContaining("OOM");
 		this.redis.cli("CONFIG", "SET", "maxmemory", "0");
 		this.redis.cli("REPLICAOF", "127.0.0.1", "1");

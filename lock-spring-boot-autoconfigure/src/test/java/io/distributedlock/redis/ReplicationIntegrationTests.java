@@ -141,7 +141,7 @@ class ReplicationIntegrationTests {
 
 	@Test
 	void errorForMissingReplicasIsTheSameWithoutAWaitTime() {
-		RedisLockTemplate template = template(this.redis.master(), new RequiredReplicas(2, Duration.ofMillis(50)));
+		RedisLockTemplate template = template(this.redis.master(), new RequiredReplicas(2, Duration.ofMillis(200)));
 		try {
 			for (Duration waitTime : List.of(Duration.ofSeconds(2), Duration.ZERO)) {
 				assertThatExceptionOfType(LockNotReplicatedException.class)
@@ -240,7 +240,7 @@ class ReplicationIntegrationTests {
 				template.acquire(PATIENT).close();
 				this.redis.replica().pause();
 				assertThatExceptionOfType(LockNotReplicatedException.class)
-					.isThrownBy(() -> template.acquire(SPEC.withWaitTime(Duration.ofMillis(500))));
+					.isThrownBy(() -> template.acquire(SPEC.withWaitTime(Duration.ofSeconds(1))));
 			}
 			finally {
 				template.stop();
