@@ -74,7 +74,7 @@ class ShutdownIntegrationTests {
 			awaitReady(successor);
 			CompletableFuture<HttpResponse<String>> response = HttpClient.newHttpClient()
 				.sendAsync(
-						HttpRequest.newBuilder(URI.create("http://127.0.0.1:%s/work?key=k&millis=2000".formatted(port)))
+						HttpRequest.newBuilder(URI.create("http://127.0.0.1:%s/work?key=k&millis=1500".formatted(port)))
 							.build(),
 						BodyHandlers.ofString());
 			stopped.awaitLine("working on k"::equals, LONG);

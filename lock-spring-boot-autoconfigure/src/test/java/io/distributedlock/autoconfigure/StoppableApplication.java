@@ -18,6 +18,8 @@ import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.context.event.EventListener;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
@@ -78,8 +80,15 @@ public final class StoppableApplication {
 
 		private final LockOperations locks;
 
+		private final CountDownLatch shutdown = new CountDownLatch(1);
+
 		Application(LockOperations locks) {
 			this.locks = locks;
+		}
+
+		@EventListener(ContextClosedEvent.class)
+		void shutdownBegins() {
+			this.shutdown.countDown();
 		}
 
 		@Override
@@ -88,13 +97,14 @@ public final class StoppableApplication {
 		}
 
 		/**
-		 * Hold a lock for a while.
+		 * Hold a lock until some time after the shutdown has begun.
 		 */
 		@GetMapping("/work")
 		void work(@RequestParam("key") String key, @RequestParam("millis") long millis, HttpServletResponse response)
 				throws InterruptedException, IOException {
 			boolean held = this.locks.<Boolean, InterruptedException>execute(LockSpec.of(key), (lease) -> {
 				System.out.println("working on " + key);
+				this.shutdown.await();
 				new CountDownLatch(1).await(millis, TimeUnit.MILLISECONDS);
 				System.out.println("worked " + lease.isHeld());
 				return lease.isHeld();

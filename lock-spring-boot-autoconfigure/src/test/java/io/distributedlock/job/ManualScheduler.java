@@ -11,6 +11,7 @@ import java.util.concurrent.Delayed;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 import org.springframework.scheduling.Trigger;
 import org.springframework.scheduling.concurrent.ConcurrentTaskScheduler;
@@ -29,7 +30,11 @@ final class ManualScheduler extends ConcurrentTaskScheduler {
 	}
 
 	void fire(String method) {
-		this.entries.stream().filter((entry) -> entry.task.toString().endsWith("." + method)).forEach(Entry::fire);
+		entries(method).forEach(Entry::fire);
+	}
+
+	Stream<Entry> entries(String method) {
+		return this.entries.stream().filter((entry) -> entry.task.toString().endsWith("." + method));
 	}
 
 	@Override

@@ -253,7 +253,10 @@ class RetryTests {
 
 	@Test
 	void retryEndsWithTheGracePeriod(CapturedOutput output) {
-		failAtSix("daily", "distributed-lock.job-grace-period=1ms");
+		ManualScheduler scheduler = start("distributed-lock.job-grace-period=1ms");
+		this.now = SIX;
+		this.down = true;
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> scheduler.fire("daily"));
 		patiently().until(() -> output.toString().contains("'distributed-lock.job-grace-period' is over"));
 		assertThat(this.runs).isEmpty();
 	}
@@ -308,16 +311,18 @@ class RetryTests {
 			}));
 		}
 		this.now = SIX;
-		// The second instance skips a and b, runs c, and never learns that the first runs
-		// d
+		// The second instance skips a and b, and runs c. It never learns that the first
+		// runs d, because it does not read the store until its next run is planned
+		ManualScheduler.Entry other = second.entries("loop").findAny().orElseThrow();
 		this.body = (tenant) -> {
 			if (tenant.equals("b")) {
-				assertThat(CompletableFuture.supplyAsync(() -> catchThrowable(() -> second.fire("loop"))).join())
+				assertThat(CompletableFuture.supplyAsync(() -> catchThrowable(other.task::run)).join())
 					.isInstanceOf(LockStoreException.class);
 			}
 			this.down = tenant.equals("d");
 		};
 		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> first.fire("loop"));
+		other.planNext();
 		assertThat(this.runs).containsExactly("a", "b", "c", "d");
 		this.body = (tenant) -> {
 		};

@@ -47,7 +47,8 @@ class FenceOnPostgresIntegrationTests extends FenceIntegrationTests {
 		if (statistics.endsWith("unused rows")) {
 			this.sql.execute("analyze distributed_lock_fence");
 		}
-		this.sql.update("update distributed_lock_fence set used_at = case when token > 2500 then token "
+		// Another connection might report the rows of this update after the first count
+		this.jdbc.sql.update("update distributed_lock_fence set used_at = case when token > 2500 then token "
 				+ "else extract(epoch from now()) end");
 		long before = rowsRead();
 		IntStream.range(0, 32).forEach((i) -> pass(this.jdbc, WALLET.withKey(i)));
