@@ -60,7 +60,8 @@ final class ClockJump {
 	/**
 	 * Errors of a server that is not a master, or not part of a working Cluster.
 	 */
-	private static final List<String> NO_MASTER = List.of("READONLY", "CLUSTERDOWN", "cluster is down");
+	private static final List<String> NO_MASTER = List.of("READONLY", "CLUSTERDOWN", "cluster is down",
+			"non local key");
 
 	private ClockJump() {
 	}
@@ -103,6 +104,8 @@ final class ClockJump {
 	 */
 	static int whereAllAgree(Collection<RedisServerProcess> jumping, Collection<RedisServerProcess> all, Duration by) {
 		List<Entry> agreed = new ArrayList<>(locks(jumping.iterator().next()));
+		// All shared locks have the same value, whoever their readers are
+		agreed.removeIf((entry) -> entry.value().startsWith("readers@"));
 		all.forEach((server) -> agreed.retainAll(locks(server)));
 		if (!agreed.isEmpty()) {
 			jumping.forEach((server) -> run(server, by, agreed));

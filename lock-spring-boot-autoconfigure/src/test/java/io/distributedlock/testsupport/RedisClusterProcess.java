@@ -63,22 +63,32 @@ public final class RedisClusterProcess implements AutoCloseable {
 	}
 
 	private void form() {
-		RedisServerProcess first = this.nodes.get(0);
 		for (int i = 0; i < this.nodes.size(); i++) {
-			RedisServerProcess node = this.nodes.get(i);
-			node.cli("CLUSTER", "SET-CONFIG-EPOCH", Integer.toString(i + 1));
-			node.cli("CLUSTER", "MEET", first.host(), Integer.toString(first.port()));
+			this.nodes.get(i).cli("CLUSTER", "SET-CONFIG-EPOCH", Integer.toString(i + 1));
 		}
 		for (int i = 0; i < MASTERS; i++) {
 			addSlots(this.nodes.get(i), IntStream.range(firstSlot(i), firstSlot(i + 1)));
 		}
-		await("all nodes know each other", () -> this.nodes.stream().allMatch(this::knowsAllNodes));
+		await("all nodes know each other", () -> {
+			this.nodes.stream().skip(1).forEach(this::meetFirstIfAlone);
+			return this.nodes.stream().allMatch(this::knowsAllNodes);
+		});
 		for (RedisServerProcess replica : replicas()) {
 			int master = this.nodes.indexOf(replica) % MASTERS;
 			replica.cli("CLUSTER", "REPLICATE", id(this.nodes.get(master)));
 		}
 		replicas().forEach(ReplicatedRedis::awaitLink);
 		await("all nodes serve all slots", () -> this.nodes.stream().allMatch(this::servesAllSlots));
+	}
+
+	/**
+	 * A node gives up a handshake after the node timeout, and does not try again.
+	 */
+	private void meetFirstIfAlone(RedisServerProcess node) {
+		if (String.valueOf(node.cli("CLUSTER", "NODES")).lines().count() == 1) {
+			RedisServerProcess first = this.nodes.get(0);
+			node.cli("CLUSTER", "MEET", first.host(), Integer.toString(first.port()));
+		}
 	}
 
 	private static void await(String goal, Callable<Boolean> condition) {

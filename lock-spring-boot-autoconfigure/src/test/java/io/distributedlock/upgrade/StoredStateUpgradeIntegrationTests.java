@@ -103,6 +103,11 @@ class StoredStateUpgradeIntegrationTests {
 			String[] made = deployment.request(first, "make", document).split(" ");
 			String fencingToken = made[0];
 			String token = made[1];
+			// A node of a quorum may still have the lease from which it was made
+			RollingUpgradeIntegrationTests.await("the lock token on each node",
+					() -> deployment.onEachKey("lock:{document::*}", "GET")
+						.stream()
+						.allMatch((owner) -> owner == null || owner.toString().contains(":token#")));
 			assertThat(deployment.request(second, "edit", document)).isEqualTo("busy, with the label");
 			assertThat(deployment.request(second, "use", document, token, "succeed")).isEqualTo(fencingToken);
 			assertThat(whenFree(second, "extend", document, token)).isEqualTo("ok");
