@@ -1,6 +1,7 @@
 package io.distributedlock.redis.internal;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -54,11 +55,21 @@ public final class Connections {
 	}
 
 	private static CompletionStage<Void> beginToClose(StatefulConnection<?, ?> connection) {
-		CompletionStage<Void> closed = connection.closeAsync();
-		return closed.exceptionally((failure) -> {
-			logger.debug("A connection was not closed properly", failure);
-			return null;
-		});
+		try {
+			return connection.closeAsync().exceptionally((failure) -> {
+				logger.debug("A connection was not closed properly", failure);
+				return null;
+			});
+		}
+		catch (RuntimeException ex) {
+			logger.debug("A connection was closed only in part", ex);
+			// Lettuce throws if it connects to a node of a Cluster at that moment. Its
+			// client closes the remaining nodes at shutdown, but would wait for good for
+			// this connection's future, which a second call returns
+			CompletableFuture<Void> unfinished = connection.closeAsync();
+			unfinished.complete(null);
+			return unfinished;
+		}
 	}
 
 }
