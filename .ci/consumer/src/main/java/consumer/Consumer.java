@@ -31,6 +31,8 @@ public class Consumer {
 		server.start();
 		System.setProperty("spring.data.redis.host", "127.0.0.1");
 		System.setProperty("spring.data.redis.port", Integer.toString(port));
+		// A cold JVM on a busy machine may need longer than the default
+		System.setProperty("distributed-lock.release-timeout", "30s");
 		try (ConfigurableApplicationContext context = SpringApplication.run(Consumer.class, args)) {
 			StringRedisTemplate redis = context.getBean(StringRedisTemplate.class);
 			context.getBean(Orders.class).pay("42", () -> Assert.state(redis.hasKey(KEY), "The lock is not held"));

@@ -175,7 +175,8 @@ class SuspensionTests {
 	void leaseIsTrustedAgainForAsLongAsTheStoreKeepsIt(CapturedOutput output) {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(3)).withRenew(false));
 		this.clock.suspend();
-		await().pollDelay(Duration.ofMillis(500)).until(() -> true);
+		// After 500 ms, the lease watch would ask at the same time
+		await().pollDelay(Duration.ofMillis(250)).until(() -> true);
 		this.clock.resume();
 		assertThat(lease.isHeld()).isTrue();
 		assertThat(this.store.locks.inspect("k").toCompletableFuture().join().remaining())

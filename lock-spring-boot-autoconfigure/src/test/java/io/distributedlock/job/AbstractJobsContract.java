@@ -265,7 +265,10 @@ public abstract class AbstractJobsContract {
 		return meters.get("distributed.lock.job." + name).tag("name", job).gauge().value();
 	}
 
-	private void expire(String job) {
+	/**
+	 * Take the lock of a job from its holder.
+	 */
+	protected void expire(String job) {
 		this.b.getBean(LockStore.class).forceRelease(job).toCompletableFuture().join();
 	}
 

@@ -159,8 +159,11 @@ class TestLocksTests {
 	@Tag("full")
 	void lockThatIsReleasedInTheBackgroundSoonIsFine() {
 		LockLease lease = this.operations.acquireAsync(ONCE).join();
-		CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS).execute(lease::release);
+		CompletableFuture<Void> release = CompletableFuture.runAsync(lease::release,
+				CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS));
 		this.locks.verifyNoneHeld();
+		assertThat(lease.isHeld()).isFalse();
+		release.join();
 		assertThat(this.locks.isHeld("k")).isFalse();
 	}
 

@@ -19,6 +19,8 @@ class LocksOfOneJvmIntegrationTests {
 	void sellUnitsTwice() {
 		try (TwoInstances instances = new TwoInstances("--distributed-lock.store=memory")) {
 			instances.first().put("/stock/pear?quantity=300");
+			// A cold instance might begin only after the other has served all its calls
+			instances.second().put("/stock/pear?quantity=300");
 			TwoInstances.Reservations reservations = instances.reserve("pear", 400);
 			assertThat(reservations.others()).isEmpty();
 			assertThat(reservations.left()).hasSizeGreaterThan(300);

@@ -119,7 +119,7 @@ class ParallelSubscriptionsTests {
 				return Mono.just(ex.getKey());
 			});
 		Mono<Object> skipping = this.orders.skip("1", this.observed).defaultIfEmpty("skipped");
-		Flux<Object> all = first.mergeWith(running.asMono().thenMany(Flux.merge(impatient, skipping)));
+		Flux<Object> all = first.mergeWith(running.asMono().thenMany(Flux.merge(skipping, impatient)));
 		assertThat(around.run(all, this.orders).collectList().block(TIMEOUT)).containsExactlyInAnyOrder("first", "::1",
 				"skipped");
 		assertThat(this.oracle.entries()).isZero();

@@ -62,6 +62,14 @@ class ThreeNodesContractIntegrationTests {
 			return store();
 		}
 
+		@Override
+		protected void expire(String job) {
+			super.expire(job);
+			// That waits for a majority, and a late node would accept the holder's write
+			ThreeNodesContractIntegrationTests.this.nodes.all()
+				.forEach((node) -> node.cli("DEL", "lock:{" + job + "}"));
+		}
+
 	}
 
 	@Nested

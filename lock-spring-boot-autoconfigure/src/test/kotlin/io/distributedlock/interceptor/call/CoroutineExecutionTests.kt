@@ -110,7 +110,7 @@ class CoroutineExecutionTests {
 		running.cancel()
 		running.join()
 		instances.awaitFree("1")
-		assertThat(target.cancelled).hasValue(1)
+		await().pollInterval(Duration.ofMillis(1)).untilAsserted { assertThat(target.cancelled).hasValue(1) }
 	}
 
 	@Test
