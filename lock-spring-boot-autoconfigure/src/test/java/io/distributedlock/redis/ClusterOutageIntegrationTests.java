@@ -134,12 +134,14 @@ class ClusterOutageIntegrationTests {
 	@Test
 	void renewalsOnOtherMastersDoNotWaitForASharedLock() throws Exception {
 		keepSilentConnections();
+		// The store waits for a sixth of the time to live, so a fifth is 600 ms more
+		Duration ttl = Duration.ofSeconds(18);
 		LeaseRequest shared = new LeaseRequest(requestOn(cluster.nodes().get(1), 3).key(), "here@host/1:random#3~",
-				LONG_TTL);
+				ttl);
+		LeaseRequest other = new LeaseRequest(healthy.key(), healthy.owner(), ttl);
 		assertThat(get(this.store.acquire(shared, false))).isInstanceOf(AcquireReply.Granted.class);
 		network.freeze();
-		assertThat(this.store.renew(List.of(shared, healthy)).toCompletableFuture())
-			.succeedsWithin(LONG_TTL.dividedBy(2))
+		assertThat(this.store.renew(List.of(shared, other)).toCompletableFuture()).succeedsWithin(ttl.dividedBy(5))
 			.isEqualTo(List.of(RenewReply.UNKNOWN, RenewReply.RENEWED));
 	}
 
