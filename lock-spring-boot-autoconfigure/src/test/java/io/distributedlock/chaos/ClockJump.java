@@ -104,7 +104,7 @@ final class ClockJump {
 	 */
 	static int whereAllAgree(Collection<RedisServerProcess> jumping, Collection<RedisServerProcess> all, Duration by) {
 		List<Entry> agreed = new ArrayList<>(locks(jumping.iterator().next()));
-		// All shared locks have the same value, whoever their readers are
+		// The value of a shared lock does not name its readers
 		agreed.removeIf((entry) -> entry.value().startsWith("readers@"));
 		all.forEach((server) -> agreed.retainAll(locks(server)));
 		if (!agreed.isEmpty()) {

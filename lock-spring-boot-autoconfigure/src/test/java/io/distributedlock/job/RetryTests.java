@@ -253,10 +253,7 @@ class RetryTests {
 
 	@Test
 	void retryEndsWithTheGracePeriod(CapturedOutput output) {
-		ManualScheduler scheduler = start("distributed-lock.job-grace-period=1ms");
-		this.now = SIX;
-		this.down = true;
-		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> scheduler.fire("daily"));
+		failAtSixAndStayDown("daily", "distributed-lock.job-grace-period=1ms");
 		patiently().until(() -> output.toString().contains("'distributed-lock.job-grace-period' is over"));
 		assertThat(this.runs).isEmpty();
 	}
@@ -486,11 +483,16 @@ class RetryTests {
 	}
 
 	private ManualScheduler failAtSix(String task, String... properties) {
+		ManualScheduler scheduler = failAtSixAndStayDown(task, properties);
+		this.down = false;
+		return scheduler;
+	}
+
+	private ManualScheduler failAtSixAndStayDown(String task, String... properties) {
 		ManualScheduler scheduler = start(properties);
 		this.now = SIX;
 		this.down = true;
 		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> scheduler.fire(task));
-		this.down = false;
 		return scheduler;
 	}
 

@@ -103,7 +103,7 @@ class StoredStateUpgradeIntegrationTests {
 			String[] made = deployment.request(first, "make", document).split(" ");
 			String fencingToken = made[0];
 			String token = made[1];
-			// A node of a quorum may still have the lease from which it was made
+			// A late node may still have the lease that became the lock token
 			RollingUpgradeIntegrationTests.await("the lock token on each node",
 					() -> deployment.onEachKey("lock:{document::*}", "GET")
 						.stream()

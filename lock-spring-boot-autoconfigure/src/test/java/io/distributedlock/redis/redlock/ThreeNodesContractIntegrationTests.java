@@ -65,7 +65,7 @@ class ThreeNodesContractIntegrationTests {
 		@Override
 		protected void expire(String job) {
 			super.expire(job);
-			// That waits for a majority, and a late node would accept the holder's write
+			// A node that is late for the forced release would accept the holder's write
 			ThreeNodesContractIntegrationTests.this.nodes.all()
 				.forEach((node) -> node.cli("DEL", "lock:{" + job + "}"));
 		}
