@@ -34,7 +34,7 @@
 		<module>lock-spring-boot-autoconfigure</module>
 		<module>lock-spring-boot-starter</module>
 		<module>sample-app</module>
-		<module>docs/recipes</module>
+		<module>lock-spring-boot-starter/tests</module>
 		<module>benchmarks</module>
 	</modules>
 
@@ -65,6 +65,7 @@
 		<nullaway.version>0.13.8</nullaway.version>
 		<spring-javaformat.version>0.0.47</spring-javaformat.version>
 
+		<build-helper-maven-plugin.version>3.6.2</build-helper-maven-plugin.version>
 		<central-publishing-maven-plugin.version>0.12.0</central-publishing-maven-plugin.version>
 		<cyclonedx-maven-plugin.version>2.9.3</cyclonedx-maven-plugin.version>
 		<flatten-maven-plugin.version>1.8.0</flatten-maven-plugin.version>

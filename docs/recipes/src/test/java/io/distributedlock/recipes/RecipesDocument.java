@@ -10,13 +10,15 @@ import java.nio.file.Path;
  */
 public final class RecipesDocument {
 
+	public static final Path DOCS = Path.of("../../docs");
+
 	private RecipesDocument() {
 	}
 
 	public static String read() {
 		try {
-			return Files.readString(Path.of("../recipes.md")) + Files.readString(Path.of("../migration.md"))
-					+ Files.readString(Path.of("../getting-started.md"));
+			return Files.readString(DOCS.resolve("recipes.md")) + Files.readString(DOCS.resolve("migration.md"))
+					+ Files.readString(DOCS.resolve("getting-started.md"));
 		}
 		catch (IOException ex) {
 			throw new UncheckedIOException(ex);

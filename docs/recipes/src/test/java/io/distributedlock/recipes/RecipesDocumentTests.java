@@ -28,7 +28,7 @@ class RecipesDocumentTests {
 	}
 
 	private static List<String> sources() throws IOException {
-		try (Stream<Path> files = Files.walk(Path.of("src/test/java"))) {
+		try (Stream<Path> files = Files.walk(RecipesDocument.DOCS.resolve("recipes/src/test/java"))) {
 			return files.filter((file) -> file.toString().endsWith(".java")).map(RecipesDocumentTests::read).toList();
 		}
 	}

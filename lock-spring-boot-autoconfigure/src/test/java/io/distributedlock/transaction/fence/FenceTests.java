@@ -91,7 +91,8 @@ import static org.mockito.Mockito.times;
 
 /**
  * Tests for how fences fit into locks, transactions and the configuration. What depends
- * on the database is in the contract of the module {@code docs/recipes}.
+ * on the database is in the contract of the module
+ * {@code lock-spring-boot-starter/tests}.
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")

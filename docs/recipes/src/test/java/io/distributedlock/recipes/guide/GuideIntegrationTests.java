@@ -15,7 +15,8 @@ import java.util.stream.Collectors;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
-import io.distributedlock.recipes.database.DatabaseServer;
+import io.distributedlock.application.database.DatabaseServer;
+import io.distributedlock.recipes.RecipesDocument;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -41,7 +42,7 @@ class GuideIntegrationTests {
 	@Test
 	void twoInstancesChargeAnOrderOnce(@TempDir Path directory) throws Exception {
 		Path settings = Files.writeString(directory.resolve("application.yml"),
-				YAML.matcher(Files.readString(Path.of("../getting-started.md")))
+				YAML.matcher(Files.readString(RecipesDocument.DOCS.resolve("getting-started.md")))
 					.results()
 					.map((block) -> block.group(1))
 					.collect(Collectors.joining()));

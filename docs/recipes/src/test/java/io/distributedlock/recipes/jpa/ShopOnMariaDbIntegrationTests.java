@@ -3,8 +3,8 @@ package io.distributedlock.recipes.jpa;
 import java.nio.file.Path;
 import java.util.List;
 
-import io.distributedlock.recipes.database.DatabaseServer;
-import io.distributedlock.recipes.database.MariaDbServer;
+import io.distributedlock.application.database.DatabaseServer;
+import io.distributedlock.application.database.MariaDbServer;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 

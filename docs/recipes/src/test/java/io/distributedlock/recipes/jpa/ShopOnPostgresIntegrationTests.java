@@ -6,8 +6,8 @@ import java.util.List;
 
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
-import io.distributedlock.recipes.database.DatabaseServer;
-import io.distributedlock.recipes.database.PostgresServer;
+import io.distributedlock.application.database.DatabaseServer;
+import io.distributedlock.application.database.PostgresServer;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.hibernate.Session;

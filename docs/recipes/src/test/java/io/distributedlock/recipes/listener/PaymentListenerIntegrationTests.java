@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.application.database.DatabaseServer;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
-import io.distributedlock.recipes.database.DatabaseServer;
 import io.distributedlock.recipes.listener.PaymentListener.Ledger;
 import io.distributedlock.recipes.listener.PaymentListener.PaymentEvent;
 import org.awaitility.Awaitility;

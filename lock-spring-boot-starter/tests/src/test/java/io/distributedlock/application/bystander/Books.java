@@ -1,0 +1,214 @@
+package io.distributedlock.application.bystander;
+
+import java.math.BigDecimal;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.OffsetDateTime;
+import java.time.ZonedDateTime;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+import jakarta.persistence.CascadeType;
+import jakarta.persistence.Column;
+import jakarta.persistence.ElementCollection;
+import jakarta.persistence.Embeddable;
+import jakarta.persistence.Embedded;
+import jakarta.persistence.Entity;
+import jakarta.persistence.FetchType;
+import jakarta.persistence.Id;
+import jakarta.persistence.Inheritance;
+import jakarta.persistence.InheritanceType;
+import jakarta.persistence.ManyToOne;
+import jakarta.persistence.OneToMany;
+import jakarta.persistence.OrderBy;
+import jakarta.persistence.Version;
+import org.hibernate.annotations.Immutable;
+import org.hibernate.annotations.JdbcTypeCode;
+import org.hibernate.annotations.Subselect;
+import org.hibernate.annotations.TimeZoneStorage;
+import org.hibernate.annotations.TimeZoneStorageType;
+import org.hibernate.type.SqlTypes;
+
+/**
+ * The entities of an application that keeps accounts.
+ */
+final class Books {
+
+	@Entity(name = "account")
+	@Inheritance(strategy = InheritanceType.JOINED)
+	static class Account {
+
+		@Id
+		long id;
+
+		int balance;
+
+		@ManyToOne
+		Customer customer;
+
+	}
+
+	@Entity(name = "savings")
+	static class Savings extends Account {
+
+		int rate;
+
+	}
+
+	@Entity(name = "customer")
+	static class Customer {
+
+		@Id
+		long id;
+
+		@Embedded
+		Address address;
+
+		@ElementCollection
+		List<Integer> visits = new ArrayList<>();
+
+	}
+
+	@Embeddable
+	static class Address {
+
+		int house;
+
+	}
+
+	@Entity(name = "bill")
+	static class Bill {
+
+		@Id
+		long id;
+
+		@Version
+		int version;
+
+		int approvals;
+
+		@OneToMany(mappedBy = "bill", cascade = CascadeType.ALL, orphanRemoval = true)
+		@OrderBy("id")
+		List<Line> lines = new ArrayList<>();
+
+	}
+
+	@Entity(name = "line")
+	static class Line {
+
+		@Id
+		long id;
+
+		int price;
+
+		@ManyToOne(fetch = FetchType.LAZY)
+		Bill bill;
+
+	}
+
+	/**
+	 * Has values that the database stores in a form of its own.
+	 */
+	@Entity(name = "booking")
+	static class Booking {
+
+		@Id
+		long id;
+
+		int guests;
+
+		@TimeZoneStorage(TimeZoneStorageType.NORMALIZE_UTC)
+		OffsetDateTime begins;
+
+		ZonedDateTime ends;
+
+		Instant created;
+
+		LocalTime breakfast;
+
+		@Column(columnDefinition = "date")
+		LocalDateTime confirmed;
+
+		@Column(precision = 10, scale = 2)
+		BigDecimal price;
+
+		Double deposit;
+
+		Float area;
+
+		@Column(columnDefinition = "char(5)")
+		String room;
+
+		String note;
+
+		@JdbcTypeCode(SqlTypes.JSON)
+		String wishes;
+
+		@JdbcTypeCode(SqlTypes.JSON)
+		Map<String, Object> extras;
+
+		@Embedded
+		Position position;
+
+		@ElementCollection
+		List<Position> stops = new ArrayList<>();
+
+	}
+
+	@Embeddable
+	static class Position {
+
+		@Column(columnDefinition = "decimal(9,6)")
+		Double latitude;
+
+	}
+
+	@Entity(name = "fee")
+	@Inheritance(strategy = InheritanceType.TABLE_PER_CLASS)
+	static class Fee {
+
+		@Id
+		long id;
+
+		@Column(columnDefinition = "decimal(9,2)")
+		double amount;
+
+	}
+
+	@Entity(name = "fine")
+	static class Fine extends Fee {
+
+	}
+
+	/**
+	 * A view whose ids change with its rows.
+	 */
+	@Entity(name = "cheap")
+	@Immutable
+	@Subselect("select row_number() over (order by l.id) as id, l.id as line_id from line l where l.price < 12")
+	static class Cheap {
+
+		@Id
+		long id;
+
+		@Column(name = "line_id")
+		long line;
+
+	}
+
+	/**
+	 * Has no table.
+	 */
+	@Entity(name = "report")
+	static class Report {
+
+		@Id
+		long id;
+
+		long total;
+
+	}
+
+}

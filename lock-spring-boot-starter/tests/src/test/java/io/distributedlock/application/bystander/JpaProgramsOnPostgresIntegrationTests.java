@@ -1,0 +1,20 @@
+package io.distributedlock.application.bystander;
+
+import java.nio.file.Path;
+
+import io.distributedlock.application.database.DatabaseServer;
+import io.distributedlock.application.database.PostgresServer;
+import org.junit.jupiter.api.Tag;
+
+/**
+ * Runs the programs on PostgreSQL.
+ */
+@Tag("full")
+class JpaProgramsOnPostgresIntegrationTests extends JpaProgramsIntegrationTests {
+
+	@Override
+	DatabaseServer startDatabase(Path directory) throws Exception {
+		return new PostgresServer(directory);
+	}
+
+}

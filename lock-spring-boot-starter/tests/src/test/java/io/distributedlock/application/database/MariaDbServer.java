@@ -1,0 +1,48 @@
+package io.distributedlock.application.database;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+import org.junit.jupiter.api.Assumptions;
+
+/**
+ * MariaDB, from Debian's package {@code mariadb-server}.
+ */
+public final class MariaDbServer implements DatabaseServer {
+
+	private final int port;
+
+	private final Process server;
+
+	/**
+	 * Start a server, or skip the test if MariaDB is not installed.
+	 */
+	public MariaDbServer(Path directory) throws Exception {
+		Path program = Programs.find("mariadbd").findFirst().orElse(null);
+		Path installer = Programs.find("mariadb-install-db").findFirst().orElse(null);
+		Assumptions.assumeTrue(program != null && installer != null, "MariaDB is not installed");
+		String installation = "--basedir=" + program.getParent().getParent();
+		String data = "--datadir=" + directory.resolve("data");
+		String user = "--user=" + System.getProperty("user.name");
+		// A starting server deletes all temporary tables in its directory, including
+		// those of other servers
+		String temporary = "--tmpdir=" + Files.createDirectories(directory.resolve("tmp"));
+		Programs.run(directory.resolve("install.log"), installer.toString(), "--no-defaults", installation, data, user,
+				temporary, "--auth-root-authentication-method=normal", "--skip-test-db");
+		this.port = DatabaseServer.freePort();
+		this.server = Programs.serve(this.port, directory.resolve("server.log"), program.toString(), "--no-defaults",
+				installation, data, user, temporary, "--bind-address=127.0.0.1", "--port=" + this.port,
+				"--innodb-flush-log-at-trx-commit=0", "--socket=" + directory.resolve("socket"));
+	}
+
+	@Override
+	public String url() {
+		return "jdbc:mariadb://127.0.0.1:%d/shop?createDatabaseIfNotExist=true&user=root".formatted(this.port);
+	}
+
+	@Override
+	public void stop() throws InterruptedException {
+		this.server.destroyForcibly().waitFor();
+	}
+
+}
