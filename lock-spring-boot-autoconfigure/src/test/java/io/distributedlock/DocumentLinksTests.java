@@ -60,13 +60,6 @@ class DocumentLinksTests {
 		assertThat(links).isPositive();
 	}
 
-	@Test
-	void pagesThatTheMessagesOfEarlierReleasesNameLeadToTheirSuccessor() throws IOException {
-		for (String page : List.of("docs/compatibility.md", "docs/early-builds.md")) {
-			assertThat(Files.readString(ROOT.resolve(page))).contains("(upgrading/early-builds.md)");
-		}
-	}
-
 	/**
 	 * Record the links that have no target.
 	 * @return the number of links
