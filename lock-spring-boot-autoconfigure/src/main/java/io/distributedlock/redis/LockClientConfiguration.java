@@ -58,6 +58,8 @@ final class LockClientConfiguration {
 		ClientOptions.Builder builder = cluster ? clusterOptions(options) : options.mutate();
 		return builder.autoReconnect(true)
 			.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)
+			// Lettuce never completes a command that a filter has dropped
+			.replayFilter(ClientOptions.DEFAULT_REPLAY_FILTER)
 			.timeoutOptions(timeoutOptions(client, options.getTimeoutOptions()))
 			.build();
 	}

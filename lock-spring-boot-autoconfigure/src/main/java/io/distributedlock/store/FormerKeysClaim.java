@@ -1,5 +1,6 @@
 package io.distributedlock.store;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -7,6 +8,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.LockTimer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +54,12 @@ public final class FormerKeysClaim {
 	 */
 	private boolean early;
 
-	private @Nullable CompletionStage<AcquireReply> latestReply;
+	private @Nullable CompletableFuture<AcquireReply> latestReply;
+
+	/**
+	 * Fails if the request whose turn it is has kept the next one waiting for too long.
+	 */
+	private CompletableFuture<AcquireReply> turnTimeout = new CompletableFuture<>();
 
 	private boolean latestAwaitsItsTurn;
 
@@ -100,12 +108,16 @@ public final class FormerKeysClaim {
 	 * Make a request as soon as the one before it has ended. All requests that arrive
 	 * meanwhile share one reply. It comes from a later request to the store, so their
 	 * lease lasts no shorter than they assume.
-	 * @param request is told whether it is the first one of this owner
+	 * @param responseTimeout how long to wait for the earlier request, for each key
+	 * @param request is told whether it is the first one of this owner. It must pass each
+	 * reply through {@link #withinTurn}
 	 */
-	CompletionStage<AcquireReply> inTurn(Function<Boolean, CompletionStage<AcquireReply>> request) {
+	CompletionStage<AcquireReply> inTurn(Duration responseTimeout,
+			Function<Boolean, CompletionStage<AcquireReply>> request) {
 		CompletableFuture<Boolean> turn = new CompletableFuture<>();
 		CompletableFuture<AcquireReply> reply = turn.thenCompose(request);
-		CompletionStage<AcquireReply> before;
+		CompletableFuture<AcquireReply> before;
+		CompletableFuture<AcquireReply> timeout;
 		synchronized (this) {
 			before = this.latestReply;
 			if (before != null && this.latestAwaitsItsTurn) {
@@ -113,18 +125,35 @@ public final class FormerKeysClaim {
 			}
 			this.latestReply = reply;
 			this.latestAwaitsItsTurn = before != null;
+			timeout = this.turnTimeout;
 		}
 		if (before == null) {
 			turn.complete(true);
 			return reply;
 		}
-		before.whenComplete((ignored, failure) -> {
+		CompletionStage<AcquireReply> earlier = before;
+		earlier.whenComplete((ignored, failure) -> {
 			synchronized (this) {
 				this.latestAwaitsItsTurn = false;
+				this.turnTimeout = new CompletableFuture<>();
 			}
 			turn.complete(false);
 		});
+		earlier = LockTimer.SHARED.limit(before.copy(), responseTimeout.toNanos() * size());
+		earlier.whenComplete((ignored, failure) -> {
+			if (!before.isDone()) {
+				timeout.completeExceptionally(new LockStoreUnavailableException("a reply is missing", failure));
+			}
+		});
 		return reply;
+	}
+
+	/**
+	 * Fail a reply if its turn times out first. The request then ends as after a broken
+	 * connection, so a late reply cannot give back a key that a later request has got.
+	 */
+	synchronized CompletionStage<AcquireReply> withinTurn(CompletionStage<AcquireReply> reply) {
+		return reply.applyToEither(this.turnTimeout, Function.identity());
 	}
 
 	/**

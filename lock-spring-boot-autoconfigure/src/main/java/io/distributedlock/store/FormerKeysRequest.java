@@ -1,5 +1,6 @@
 package io.distributedlock.store;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -43,8 +44,8 @@ final class FormerKeysRequest implements KeyGroup {
 	 * holder. Owners that do not wait never ask for both, as two of them could get one
 	 * key each, and both give up.
 	 */
-	CompletionStage<AcquireReply> acquire(boolean enqueue) {
-		return this.claim.inTurn((first) -> {
+	CompletionStage<AcquireReply> acquire(boolean enqueue, Duration responseTimeout) {
+		return this.claim.inTurn(responseTimeout, (first) -> {
 			Busy refusal = this.claim.refusal();
 			if (refusal != null) {
 				return refuse(refusal);
@@ -52,8 +53,12 @@ final class FormerKeysRequest implements KeyGroup {
 			if (first && enqueue && this.claim.keys().size() == 1) {
 				return acquireBoth();
 			}
-			return this.store.acquire(this.current, enqueue).thenCompose((reply) -> afterCurrent(reply, enqueue));
+			return ask(this.current, enqueue).thenCompose((reply) -> afterCurrent(reply, enqueue));
 		});
+	}
+
+	private CompletionStage<AcquireReply> ask(LeaseRequest one, boolean enqueue) {
+		return this.claim.withinTurn(this.store.acquire(one, enqueue));
 	}
 
 	/**
@@ -62,8 +67,7 @@ final class FormerKeysRequest implements KeyGroup {
 	 */
 	private CompletionStage<AcquireReply> acquireBoth() {
 		LeaseRequest former = this.claim.request(this.request, true).get(0);
-		return this.store.acquire(this.current, true)
-			.thenCombine(this.store.acquire(former, false), this::afterBoth)
+		return ask(this.current, true).thenCombine(ask(former, false), this::afterBoth)
 			.thenCompose(Function.identity());
 	}
 
@@ -96,9 +100,9 @@ final class FormerKeysRequest implements KeyGroup {
 	 */
 	private CompletionStage<AcquireReply> acquireFormer(boolean enqueue) {
 		List<LeaseRequest> requests = this.claim.request(this.request, false);
-		CompletionStage<AcquireReply> reply = this.store.acquire(requests.get(0), enqueue);
+		CompletionStage<AcquireReply> reply = ask(requests.get(0), enqueue);
 		for (LeaseRequest next : requests.subList(1, requests.size())) {
-			reply = reply.thenCompose((before) -> (before instanceof Granted) ? this.store.acquire(next, enqueue)
+			reply = reply.thenCompose((before) -> (before instanceof Granted) ? ask(next, enqueue)
 					: CompletableFuture.completedFuture(before));
 		}
 		return reply;
@@ -128,7 +132,7 @@ final class FormerKeysRequest implements KeyGroup {
 	 */
 	private CompletionStage<AcquireReply> refuse(Busy refusal) {
 		this.claim.refuse(refusal);
-		return release().thenApply((released) -> refusal);
+		return this.claim.withinTurn(release().thenApply((released) -> refusal));
 	}
 
 	/**

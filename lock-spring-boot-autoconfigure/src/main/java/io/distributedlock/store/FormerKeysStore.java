@@ -58,7 +58,9 @@ public final class FormerKeysStore implements LockStore {
 			if (claim == null) {
 				return this.store.acquire(request, enqueue);
 			}
-			return new FormerKeysRequest(this.store, request, claim).acquire(enqueue).thenApply((reply) -> {
+			StoreListener engine = this.listener;
+			Duration timeout = (engine != null) ? engine.responseTimeout() : request.ttl();
+			return new FormerKeysRequest(this.store, request, claim).acquire(enqueue, timeout).thenApply((reply) -> {
 				if (reply instanceof AcquireReply.Busy) {
 					remember(request.key(), claim.keys());
 				}

@@ -162,6 +162,14 @@ class LockConnectionFactoryTests {
 	}
 
 	@Test
+	void replayFilterOfTheApplicationIsNotInherited() {
+		ClientOptions options = ClientOptions.builder().replayFilter((command) -> true).build();
+		assertThat(List.of(options(new RedisStandaloneConfiguration(), options),
+				options(new RedisClusterConfiguration(), options)))
+			.noneMatch((copy) -> copy.getReplayFilter().test(null));
+	}
+
+	@Test
 	void plainClientOptionsAreConvertedForACluster() {
 		ClientOptions copy = options(new RedisClusterConfiguration(),
 				ClientOptions.builder().requestQueueSize(77).build());

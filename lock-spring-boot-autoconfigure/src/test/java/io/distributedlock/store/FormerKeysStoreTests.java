@@ -18,6 +18,8 @@ import io.distributedlock.store.AcquireReply.Granted;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests for {@link FormerKeysStore}, on a store whose steps the test orders.
@@ -56,6 +58,34 @@ class FormerKeysStoreTests {
 			this.keys.finish(new Random(seed));
 			assertThat(replies).filteredOn((reply) -> reply.join() instanceof Granted).hasSize(1);
 		}
+	}
+
+	/**
+	 * The late reply says that the current key is busy. It must not make the owner give
+	 * back the former key, which it holds by then.
+	 */
+	@Test
+	void missingReplyDelaysTheNextRequestOnlyForALimitedTime() {
+		StoreListener engine = mock();
+		given(engine.responseTimeout()).willReturn(Duration.ofMillis(1));
+		this.store.start("here", engine);
+		LeaseRequest other = new LeaseRequest(CURRENT, "other#1", TTL);
+		this.keys.locks.acquire(other, false);
+		LeaseRequest request = request(1, FORMER);
+		CompletionStage<AcquireReply> first = this.store.acquire(request, false);
+		this.keys.steps.remove(0).run();
+		Runnable lateReply = this.keys.steps.remove(0);
+		this.keys.locks.release(other);
+		this.keys.repliesAtOnce = true;
+
+		assertThat(this.store.acquire(request, false)).succeedsWithin(Duration.ofSeconds(10))
+			.isInstanceOf(Granted.class);
+		assertThat(first).failsWithin(Duration.ZERO)
+			.withThrowableThat()
+			.withCauseInstanceOf(LockStoreUnavailableException.class);
+		lateReply.run();
+		assertThat(this.keys.held()).containsExactlyInAnyOrder(CURRENT, FORMER);
+		assertThat(join(this.store.renew(List.of(request)))).containsExactly(RenewReply.RENEWED);
 	}
 
 	@Test
@@ -262,6 +292,8 @@ class FormerKeysStoreTests {
 
 		private boolean losesReleases;
 
+		private boolean repliesAtOnce;
+
 		private String losesRequestsFor = "";
 
 		void roundTrip() {
@@ -289,6 +321,9 @@ class FormerKeysStoreTests {
 		}
 
 		private <T> CompletionStage<T> later(Supplier<CompletionStage<T>> command) {
+			if (this.repliesAtOnce) {
+				return command.get();
+			}
 			CompletableFuture<T> reply = new CompletableFuture<>();
 			this.steps.add(() -> command.get().thenAccept((result) -> this.steps.add(() -> reply.complete(result))));
 			return reply;
