@@ -3,7 +3,8 @@ package io.distributedlock;
 /**
  * What a {@link DistributedLock @DistributedLock} method does when the store of the locks
  * cannot be reached or refuses a command, so that it is unknown whether the lock is free.
- * The constants are ordered from strictest to most lenient.
+ * That includes a flood of calls in which too many requests wait for a healthy store. The
+ * constants are ordered from strictest to most lenient.
  *
  * @since 0.1.0
  */

@@ -99,11 +99,15 @@ final class OverdueWaits {
 	/**
 	 * Return whether the latest answer of the store ends a wait. An unusable answer, as
 	 * after a broken connection, does so only if the store is known to be down, or has
-	 * had enough time for a better answer.
+	 * had enough time for a better answer. A pause of this JVM does not count as such.
 	 */
 	private boolean isEndedByAnswer(Waiter waiter, Contender contender, long now) {
-		return waiter.isOverdue(now)
-				&& (contender.failure() == null || !this.health.mayRecoverFor(waiter.startedAt(), now));
+		long since = (isLate(waiter, now) || waiter.phase() == Phase.LATE_ANSWER) ? now : waiter.startedAt();
+		return waiter.isOverdue(now) && (contender.failure() == null || !this.health.mayRecoverFor(since, now));
+	}
+
+	private static boolean isLate(Waiter waiter, long now) {
+		return now - waiter.phaseEnd() >= STALL;
 	}
 
 	private static boolean isAnsweredBy(Waiter waiter, @Nullable Contender contender) {
@@ -132,21 +136,18 @@ final class OverdueWaits {
 	void beginNextPhase(Waiter waiter) {
 		long now = this.clock.nanoTime();
 		long responseTimeout = this.settings.responseTimeout().toNanos();
-		switch (waiter.phase()) {
-			case WAIT_TIME -> {
-				long timeoutStart = askLastTime(waiter);
-				long left = timeoutStart + responseTimeout - now;
-				waiter.beginPhase(Phase.LAST_ANSWER, now + Math.max(left, 0));
-			}
-			case LAST_ANSWER -> {
-				if (now - waiter.phaseEnd() >= STALL) {
-					waiter.beginPhase(Phase.LATE_ANSWER, now + responseTimeout);
-				}
-				else {
-					endOverdue(waiter, false);
-				}
-			}
-			case LATE_ANSWER -> endOverdue(waiter, false);
+		Phase ended = waiter.phase();
+		long timeoutStart = (ended == Phase.WAIT_TIME) ? askLastTime(waiter) : now;
+		if (ended != Phase.LATE_ANSWER && isLate(waiter, now)) {
+			waiter.beginPhase(Phase.LATE_ANSWER, now + responseTimeout);
+		}
+		else if (ended == Phase.WAIT_TIME) {
+			// If this end lies in the past, a pause has kept the request from being
+			// repeated
+			waiter.beginPhase(Phase.LAST_ANSWER, timeoutStart + responseTimeout);
+		}
+		else {
+			endOverdue(waiter, false);
 		}
 	}
 
@@ -184,7 +185,9 @@ final class OverdueWaits {
 		else if (contender.isAnswered()) {
 			this.contenders.ask(contender);
 		}
-		return contender.askedAt(now);
+		long age = now - contender.askedAt(now);
+		// A long time in the backlog is no sign of a pause
+		return now - (contender.isHeldBack() ? Math.min(age, this.settings.responseTimeout().toNanos()) : age);
 	}
 
 	private boolean isHeldHere(Waiter waiter, long now) {

@@ -51,9 +51,9 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 
 	private final long deadline;
 
-	private Phase phase = Phase.WAIT_TIME;
+	private volatile Phase phase = Phase.WAIT_TIME;
 
-	private long phaseEnd;
+	private volatile long phaseEnd;
 
 	/**
 	 * Set by the thread that decides how this ends. The outcome follows at once.
@@ -195,8 +195,8 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	}
 
 	/**
-	 * Return the phase of the wait. One thread at a time uses it: the one that waits, or
-	 * the timer.
+	 * Return the phase of the wait. One thread at a time changes it: the one that waits,
+	 * or the timer.
 	 */
 	Phase phase() {
 		return this.phase;
