@@ -1,11 +1,13 @@
 package io.distributedlock.recipes.guide;
 
 import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.scheduling.annotation.EnableScheduling;
 
 /**
- * The empty project with which the guide begins. It has no database.
+ * The application class of the project that the guide builds.
  */
-@SpringBootApplication(excludeName = "org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration")
+@SpringBootApplication
+@EnableScheduling
 class GuideApplication {
 
 }

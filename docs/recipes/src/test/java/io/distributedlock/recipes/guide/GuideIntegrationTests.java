@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
@@ -25,57 +26,71 @@ import redis.embedded.RedisServer;
 
 import org.springframework.boot.SpringApplication;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.data.redis.core.StringRedisTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Follows the guide with two instances, which are configured with its YAML.
+ * Follows the guide with two instances, which are configured with its YAML, and then
+ * releases a lock by force as the checklist says.
  */
 @Tag("full")
 class GuideIntegrationTests {
 
 	private static final Pattern YAML = Pattern.compile("```yaml\n(.*?)```", Pattern.DOTALL);
 
+	private static final String ALLOW_FORCED_RELEASE = "management.endpoint.locks.access=unrestricted";
+
 	private final HttpClient http = HttpClient.newHttpClient();
 
 	@Test
-	void twoInstancesChargeAnOrderOnce(@TempDir Path directory) throws Exception {
-		Path settings = Files.writeString(directory.resolve("application.yml"),
+	void twoInstancesSellTheLastItemOnce(@TempDir Path directory) throws Exception {
+		Files.writeString(directory.resolve("application.yml"),
 				YAML.matcher(Files.readString(RecipesDocument.DOCS.resolve("getting-started.md")))
 					.results()
 					.map((block) -> block.group(1))
 					.collect(Collectors.joining()));
+		assertThat(RecipesDocument.DOCS.resolve("operations/README.md")).content().contains(ALLOW_FORCED_RELEASE);
 		int port = DatabaseServer.freePort();
 		RedisServer redis = RedisServer.newRedisServer().bind("127.0.0.1").port(port).setting("save \"\"").build();
 		redis.start();
-		try (ConfigurableApplicationContext first = start(settings, port, "30s");
-				ConfigurableApplicationContext second = start(settings, port, "30s")) {
-			List<CompletableFuture<HttpResponse<String>>> payments = List.of(send(first, "POST", "/orders/42/payment"),
-					send(second, "POST", "/orders/42/payment"));
-			assertThat(payments).map((payment) -> payment.join().body())
-				.containsExactlyInAnyOrder("paid", "already paid");
-			assertThat(first.getBean(StringRedisTemplate.class).opsForValue().get("charges:42")).isEqualTo("1");
-			try (ConfigurableApplicationContext impatient = start(settings, port, "0");
-					LockLease lease = first.getBean(LockOperations.class).acquire(LockSpec.of("order", "43"))) {
-				assertThat(send(impatient, "POST", "/orders/43/payment").join().statusCode()).isEqualTo(409);
-				Awaitility.await()
-					.atMost(Duration.ofSeconds(30))
-					.untilAsserted(() -> assertThat(send(second, "GET", "/actuator/locks?key=order::43").join().body())
-						.contains("\"held\":true", "\"application\":\"shop\"", "\"thread\":"));
+		try (ConfigurableApplicationContext first = start(directory, port, "--distributed-lock.wait-time=30s");
+				ConfigurableApplicationContext second = start(directory, port, "--distributed-lock.wait-time=30s")) {
+			assertThat(send(first, "POST", "/products").join().body()).isEqualTo("1");
+			List<CompletableFuture<HttpResponse<String>>> sales = List.of(send(first, "POST", "/products/1/sales"),
+					send(second, "POST", "/products/1/sales"));
+			assertThat(sales).map((sale) -> sale.join().body()).containsExactlyInAnyOrder("sold", "sold out");
+			assertThat(second.getBean(Products.class).countByStock(0)).isOne();
+			try (ConfigurableApplicationContext operator = start(directory, port, "--distributed-lock.wait-time=0",
+					"--" + ALLOW_FORCED_RELEASE);
+					LockLease stuck = first.getBean(LockOperations.class).acquire(LockSpec.of("product", 1))) {
+				String lock = "/actuator/locks?key=product::1";
+				assertThat(send(operator, "POST", "/products/1/sales").join().statusCode()).isEqualTo(409);
+				awaitBody(second, lock, "\"held\":true", "\"application\":\"shop\"", "\"thread\":");
+				assertThat(send(second, "DELETE", lock).join().statusCode()).isEqualTo(405);
+				assertThat(send(operator, "DELETE", lock).join().statusCode()).isEqualTo(200);
+				assertThat(send(second, "POST", "/products/1/sales").join().body()).isEqualTo("sold out");
 			}
-			assertThat(send(second, "GET", "/actuator/metrics/distributed.lock.hold?tag=name:order").join().body())
-				.contains("COUNT");
+			awaitBody(second, "/actuator/locks?scope=jobs", "\"name\":\"stock-report\"", "\"outcome\":\"succeeded\"");
 		}
 		finally {
 			redis.stop();
 		}
 	}
 
-	private static ConfigurableApplicationContext start(Path settings, int redisPort, String waitTime) {
-		return SpringApplication.run(GuideApplication.class, "--spring.config.location=" + settings.toUri(),
-				"--server.address=127.0.0.1", "--server.port=0", "--spring.data.redis.port=" + redisPort,
-				"--distributed-lock.wait-time=" + waitTime, "--distributed-lock.response-timeout=10s");
+	private static ConfigurableApplicationContext start(Path directory, int redisPort, String... arguments) {
+		// Instances in one JVM share the database without H2's server, which would listen
+		// on all interfaces
+		Stream<String> common = Stream.of("--spring.config.location=" + directory.resolve("application.yml").toUri(),
+				"--spring.datasource.url=jdbc:h2:" + directory.resolve("shop"), "--server.address=127.0.0.1",
+				"--server.port=0", "--spring.data.redis.port=" + redisPort, "--distributed-lock.response-timeout=10s");
+		return SpringApplication.run(GuideApplication.class,
+				Stream.concat(common, Stream.of(arguments)).toArray(String[]::new));
+	}
+
+	private void awaitBody(ConfigurableApplicationContext instance, String path, String... parts) {
+		Awaitility.await()
+			.atMost(Duration.ofSeconds(30))
+			.untilAsserted(() -> assertThat(send(instance, "GET", path).join().body()).contains(parts));
 	}
 
 	private CompletableFuture<HttpResponse<String>> send(ConfigurableApplicationContext instance, String method,
