@@ -45,7 +45,7 @@ import org.springframework.aot.hint.annotation.Reflective;
  * Only calls through the Spring proxy are locked. For calls within the class, use
  * {@link LockOperations}.
  * <p>
- * The application does not start if an annotation cannot work, which is the case for:
+ * The application does not start if an annotation has one of these mistakes:
  * <ul>
  * <li>an invalid expression, an unknown parameter, or a property that the type of a
  * parameter does not have;
