@@ -153,7 +153,7 @@ class LockedReadsTests extends AbstractJpaTests {
 
 	@Test
 	void filteredCollectionStaysAsTheQueryReturnedIt(CapturedOutput output) {
-		List<Consumer<Basket>> calls = List.of((basket) -> inLock(() -> this.entities.find(Basket.class, 1L).total--),
+		List<Consumer<Basket>> calls = List.of((basket) -> inLock(() -> this.entities.find(Basket.class, 1L)),
 				(basket) -> this.locks.execute(LockSpec.of("basket", 1),
 						(lease) -> assertThat(basket.lines).hasSize(1)),
 				(basket) -> inLock(() -> assertThat(
@@ -168,6 +168,15 @@ class LockedReadsTests extends AbstractJpaTests {
 		}
 		assertThat(column("select amount from Line order by id")).containsExactly("4", "2");
 		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void filteredCollectionStaysWholeIfTheLockedCodeHasChangedItsOwner() {
+		inTransaction(() -> {
+			Basket basket = baskets(FIRST_LINE_ONLY).getSingleResult();
+			inLock(() -> this.entities.find(Basket.class, 1L).total--);
+			assertThat(basket.lines).hasSize(2);
+		});
 	}
 
 	@Test

@@ -79,7 +79,7 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 			fillCourses();
 			after(ADD_SEAT, () -> {
 				inLock(() -> course().requests++);
-				assertThat(course().seats).as("what the caller has read").hasSize(1);
+				assertThat(course().seats).as("what the commit will see").hasSize(2);
 				assertThat(locked(key, () -> read.get().seats.size())).isEqualTo(2);
 				inLock(() -> course().requests += course().seats.size());
 			});
@@ -95,6 +95,55 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 			inLock(() -> assertThat(course().seats).hasSize(2));
 		});
 		assertThat(column("select requests from Course")).containsExactly("5");
+	}
+
+	@Test
+	void nextLockGetsCurrentCollectionsThoughAChangeIsNotFlushed() {
+		after(ADD_SEAT, () -> {
+			inLock(() -> course().requests++);
+			commit("insert into Seat (id, course_id) values (3, 1)");
+			assertThat(locked("another", () -> course().seats.size())).isEqualTo(3);
+		});
+	}
+
+	@Test
+	void entityStaysCurrentHoweverTheLockedCodeHasChangedIt() {
+		for (Consumer<Course> code : List.<Consumer<Course>>of((early) -> {
+			course().requests++;
+			this.courses.flush();
+		}, (early) -> {
+			early.requests++;
+			this.courses.flush();
+			course();
+		}, (early) -> {
+			course();
+			locked("inner", () -> early.requests++);
+		}, (early) -> course().notes.add(new Note()))) {
+			fillCourses();
+			after(ADD_SEAT, () -> {
+				Course course = course();
+				inLock(() -> code.accept(course));
+				assertThat(course.seats).hasSize(2);
+			});
+		}
+	}
+
+	@Test
+	void versionedEntityStaysCurrentIfTheLockedCodeHasRemovedAChild() {
+		after(ADD_DESK, () -> {
+			inLock(() -> room().desks.removeIf((desk) -> desk.id == 1));
+			assertThat(room().visits).isEqualTo(10);
+		});
+	}
+
+	@Test
+	void nextCallGetsTheCurrentVersionThoughTheCallerHasRemovedAChild() {
+		after(ADD_DESK, () -> {
+			inLock(this::room);
+			room().desks.clear();
+			inLock(() -> room().visits++);
+		});
+		assertThat(column("select visits from Room")).containsExactly("11");
 	}
 
 	@Test

@@ -226,6 +226,13 @@ final class LoadedEntity {
 		return !this.changedCollections.isEmpty();
 	}
 
+	/**
+	 * Count the collections with unflushed changes, even if they are inverse or unloaded.
+	 */
+	long countDirtyCollections() {
+		return this.collections.values().stream().filter(PersistentCollection::isDirty).count();
+	}
+
 	boolean hasChangedAttribute() {
 		return this.attributeChanged;
 	}

@@ -27,11 +27,14 @@ final class TrackedEntity {
 	private long readAt;
 
 	/**
-	 * When its row was last reloaded. The caller may have got older data back since.
+	 * When its row was read. The caller may have got older collections back since.
 	 */
-	private long rowReloadedAt;
+	private long rowReadAt;
 
-	private GivenBack givenBack = GivenBack.NOTHING;
+	/**
+	 * Whether the last reload has brought another version or other elements.
+	 */
+	private boolean wasOutdated;
 
 	private final Fingerprint fingerprint;
 
@@ -40,7 +43,10 @@ final class TrackedEntity {
 	 */
 	private boolean pending;
 
-	private int timesChanged;
+	/**
+	 * The time of the latest lock whose code has changed it.
+	 */
+	private long changedAt;
 
 	private @Nullable LockedCall changedBlindlyBy;
 
@@ -69,6 +75,7 @@ final class TrackedEntity {
 		this.key = (id instanceof Number || id instanceof String || id instanceof UUID) ? id.toString() : null;
 		this.entry = entry;
 		this.readAt = readAt;
+		this.rowReadAt = readAt;
 		this.fingerprint = new Fingerprint(session);
 	}
 
@@ -139,19 +146,18 @@ final class TrackedEntity {
 	}
 
 	/**
-	 * Return whether a refresh is safe. What the caller has only got back is refreshed
-	 * despite other changes, or the next locked code would see older data than the last.
+	 * Return whether a refresh is safe. An entity that was outdated is refreshed despite
+	 * changes, or the next locked code could see older data than the last.
 	 */
 	boolean isRefreshable(LoadedEntity loaded) {
-		return loaded.isReloadable() || this.givenBack == GivenBack.COLLECTIONS
-				|| (this.givenBack == GivenBack.ALL && !loaded.hasChangedAttribute() && !loaded.hasChanges());
+		return loaded.isReloadable() || this.wasOutdated;
 	}
 
 	/**
 	 * Return whether a refresh must leave the row alone, and reload only collections.
 	 */
 	boolean keepsRow(LoadedEntity loaded) {
-		return this.givenBack == GivenBack.COLLECTIONS && !loaded.isReloadable();
+		return this.wasOutdated && (loaded.hasChangedAttribute() || (isVersioned() && loaded.hasChanges()));
 	}
 
 	/**
@@ -171,7 +177,9 @@ final class TrackedEntity {
 	 * Note that some code has changed or removed the entity.
 	 */
 	void noteChange(@Nullable LockedCode code) {
-		this.timesChanged++;
+		if (code != null) {
+			this.changedAt = Math.max(this.changedAt, code.lockedAt());
+		}
 		if (this.versionSeenBy != null && this.versionSeenBy.hasEnded()) {
 			this.changedByCaller = true;
 		}
@@ -278,22 +286,22 @@ final class TrackedEntity {
 	/**
 	 * Note that the entity is current.
 	 * <p>
-	 * If its version has advanced, and the locked code neither changes nor returns it,
-	 * the caller gets it back as it was. To refuse later changes would not be enough: a
-	 * caller that assigns what the other writer has assigned, too, would change nothing.
+	 * If the locked code neither changes nor returns it, the caller gets back the
+	 * collections that it may have filtered, and all of it if the version has advanced.
+	 * To refuse later changes would not be enough: a caller that assigns what the other
+	 * writer has assigned, too, would change nothing. A changed entity stays current,
+	 * because its callbacks may run only with the caller's commit.
 	 * @param before the entity as it was
 	 */
 	void reloaded(LoadedEntity before, LockedCode code, long now) {
 		long earlierRead = this.readAt;
 		LockedCode earlierSeenBy = this.versionSeenBy;
 		List<ReplacedValue> earlierReplaced = this.replaced;
-		int changed = this.timesChanged;
 		acceptChanges();
 		if (!keepsRow(before)) {
-			this.rowReloadedAt = now;
+			this.rowReadAt = now;
 		}
-		this.readAt = this.rowReloadedAt;
-		this.givenBack = GivenBack.NOTHING;
+		this.readAt = this.rowReadAt;
 		this.replaced = new ArrayList<>(earlierReplaced);
 		this.replaced.addAll(before.replacedValues(code.call()));
 		Object version = this.entry.getVersion();
@@ -301,35 +309,30 @@ final class TrackedEntity {
 		if (advanced) {
 			this.versionSeenBy = code;
 		}
-		if (!advanced && before.replacedCollections().findAny().isEmpty()) {
+		this.wasOutdated = advanced || before.replacedCollections().findAny().isPresent();
+		if (!this.wasOutdated) {
 			return;
 		}
+		long dirty = before.countDirtyCollections();
 		code.giveBackAtEnd((returned) -> {
-			if (!hasRow() || returned.test(this.instance)) {
+			if (!hasRow() || returned.test(this.instance) || this.changedAt >= code.lockedAt()
+					|| inspect().countDirtyCollections() > dirty) {
 				return;
 			}
-			boolean whole = advanced && changed == this.timesChanged && !lockMode().greaterThan(LockMode.READ)
-					&& inspect().hasVersion(version) && before.restoreRow();
+			boolean whole = advanced && !lockMode().greaterThan(LockMode.READ) && inspect().hasVersion(version)
+					&& before.restoreRow();
 			if (whole) {
 				managedAnew();
+				this.rowReadAt = earlierRead;
 				this.versionSeenBy = earlierSeenBy;
 				this.replaced = earlierReplaced;
 			}
 			if (before.restoreCollections(whole, returned) || whole) {
 				this.readAt = earlierRead;
-				this.givenBack = whole ? GivenBack.ALL : GivenBack.COLLECTIONS;
+				this.wasOutdated = true;
 				acceptChanges();
 			}
 		});
-	}
-
-	/**
-	 * Which of its old data the caller has got back after the last reload.
-	 */
-	private enum GivenBack {
-
-		NOTHING, COLLECTIONS, ALL
-
 	}
 
 }
