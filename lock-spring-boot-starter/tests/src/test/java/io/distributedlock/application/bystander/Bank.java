@@ -75,20 +75,24 @@ final class Bank implements AutoCloseable {
 	}
 
 	void fillTables() {
-		this.database.batchUpdate("delete from line", "delete from bill", "delete from savings", "delete from account",
-				"delete from booking_stops", "delete from booking", "delete from fee", "delete from fine",
-				"delete from customer_visits", "delete from customer",
+		this.database.batchUpdate("delete from line", "delete from bill", "delete from invoice", "delete from savings",
+				"delete from account", "delete from booking_stops", "delete from booking", "delete from fee",
+				"delete from fine", "delete from customer_visits", "delete from customer",
 				"insert into customer (id, house) values (1, 1), (2, 2)",
 				"insert into customer_visits (customer_id, visits) values (1, 1), (2, 2)",
 				"insert into account (id, balance, customer_id) values (1, 0, 1), (2, 0, 2)",
 				"insert into savings (id, rate) values (2, 1)",
-				"insert into bill (id, version, approvals) values (1, 0, 0), (2, 0, 0)",
+				"insert into bill (id, version, approvals, discount, total) values (1, 0, 0, 0, 30), (2, 0, 0, 0, 30)",
 				"insert into line (id, price, bill_id) values (1, 10, 1), (2, 20, 1), (3, 10, 2), (4, 20, 2)");
 		this.trace.clear();
 	}
 
 	List<String> rows() {
-		return Stream.of("account", "customer", "customer_visits", "bill", "line")
+		return rows("account", "customer", "customer_visits", "bill", "line");
+	}
+
+	List<String> rows(String... tables) {
+		return Stream.of(tables)
 			.flatMap((table) -> this.database.queryForList("select * from " + table)
 				.stream()
 				.map((row) -> table + row)

@@ -21,9 +21,13 @@ import jakarta.persistence.Id;
 import jakarta.persistence.Inheritance;
 import jakarta.persistence.InheritanceType;
 import jakarta.persistence.ManyToOne;
+import jakarta.persistence.MappedSuperclass;
 import jakarta.persistence.OneToMany;
 import jakarta.persistence.OrderBy;
+import jakarta.persistence.PrePersist;
+import jakarta.persistence.PreUpdate;
 import jakarta.persistence.Version;
+import org.hibernate.Hibernate;
 import org.hibernate.annotations.Immutable;
 import org.hibernate.annotations.JdbcTypeCode;
 import org.hibernate.annotations.Subselect;
@@ -78,11 +82,32 @@ final class Books {
 
 	}
 
-	@Entity(name = "bill")
-	static class Bill {
+	/**
+	 * Computes its total whenever its row is written.
+	 */
+	@MappedSuperclass
+	abstract static class Claim {
 
 		@Id
 		long id;
+
+		int discount;
+
+		int total;
+
+		abstract List<Line> lines();
+
+		@PreUpdate
+		void sum() {
+			if (Hibernate.isInitialized(lines())) {
+				this.total = lines().stream().mapToInt((line) -> line.price).sum() - this.discount;
+			}
+		}
+
+	}
+
+	@Entity(name = "bill")
+	static class Bill extends Claim {
 
 		@Version
 		int version;
@@ -92,6 +117,28 @@ final class Books {
 		@OneToMany(mappedBy = "bill", cascade = CascadeType.ALL, orphanRemoval = true)
 		@OrderBy("id")
 		List<Line> lines = new ArrayList<>();
+
+		@Override
+		List<Line> lines() {
+			return this.lines;
+		}
+
+	}
+
+	/**
+	 * Unlike a bill, it has no version.
+	 */
+	@Entity(name = "invoice")
+	static class Invoice extends Claim {
+
+		@OneToMany(mappedBy = "invoice", cascade = CascadeType.ALL, orphanRemoval = true)
+		@OrderBy("id")
+		List<Line> lines = new ArrayList<>();
+
+		@Override
+		List<Line> lines() {
+			return this.lines;
+		}
 
 	}
 
@@ -105,6 +152,16 @@ final class Books {
 
 		@ManyToOne(fetch = FetchType.LAZY)
 		Bill bill;
+
+		@ManyToOne(fetch = FetchType.LAZY)
+		Invoice invoice;
+
+		Integer agreedDiscount;
+
+		@PrePersist
+		void copyDiscount() {
+			this.agreedDiscount = ((this.bill != null) ? this.bill : this.invoice).discount;
+		}
 
 	}
 

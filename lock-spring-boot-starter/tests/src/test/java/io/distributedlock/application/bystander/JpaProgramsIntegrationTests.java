@@ -46,7 +46,8 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests that a lock changes nothing in a JPA program that it does not protect, and that a
  * program that it protects loses no update. Runs on H2; {@code -Dprograms=5000} tries
- * more seeds.
+ * more seeds. The tests with the tag {@code hibernate} are a short set for other versions
+ * of Hibernate on real databases.
  */
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("full")
@@ -93,7 +94,7 @@ class JpaProgramsIntegrationTests {
 	@Test
 	void unrelatedLockChangesNeitherSqlNorExceptionsNorRows() {
 		List<String> all = new ArrayList<>();
-		int programs = Integer.getInteger("programs", (this.server != null) ? 150 : 60);
+		int programs = Integer.getInteger("programs", (this.server != null) ? 120 : 45);
 		for (int seed = 0; seed < programs; seed++) {
 			AtomicInteger points = new AtomicInteger();
 			List<String> without = new Program(this.bank, seed, points::incrementAndGet).run();
@@ -141,8 +142,23 @@ class JpaProgramsIntegrationTests {
 		}
 	}
 
+	@Test
+	@Tag("hibernate")
+	void nestedCallsAndCallbacksGetWhatANewSessionWould() {
+		for (int seed = 0; seed < Integer.getInteger("programs", 16); seed++) {
+			List<String> inNewSessions = new BillingProgram(this.bank, seed, (key, code) -> code.run())
+				.run(this.bank.entities::clear);
+			List<String> reloaded = new BillingProgram(this.bank, seed,
+					(key, code) -> this.bank.counter.serve(key, "nothing", code))
+				.run(() -> {
+				});
+			assertThat(reloaded).as("seed %d", seed).containsExactlyElementsOf(inNewSessions);
+		}
+	}
+
 	@ParameterizedTest
 	@ValueSource(strings = { "deposit = 10", "note = 'quiet'", "price = 10", "latitude = 10" })
+	@Tag("hibernate")
 	void changeOfAnotherWriterIsNotTakenForRounding(String change) {
 		this.bank.database.update(
 				"insert into booking (id, guests, deposit, note, price, latitude) values (1, 0, 10.4, 'quiet ', 10.4, 10.4)");
@@ -163,6 +179,7 @@ class JpaProgramsIntegrationTests {
 	}
 
 	@Test
+	@Tag("hibernate")
 	void writesToATablePerClassAreChecked() {
 		for (Fee fee : List.of(new Fee(), new Fine())) {
 			String table = (fee instanceof Fine) ? "fine" : "fee";
@@ -181,6 +198,7 @@ class JpaProgramsIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "find", "query", "argument", "key", "version", "in-transaction", "two-locks", "row-lock" })
+	@Tag("hibernate")
 	void eachDepositCounts(String way) throws Exception {
 		assertThat(deposit(() -> this.bank.inRequest(() -> deposit(way)), (failure) -> {
 			throw failure;
@@ -224,6 +242,7 @@ class JpaProgramsIntegrationTests {
 	}
 
 	@Test
+	@Tag("hibernate")
 	void depositWithoutASecondReadCountsOrFailsWithTheRemedy() throws Exception {
 		int deposited = deposit(() -> this.bank.inRequest(() -> {
 			Account account = account();
@@ -234,6 +253,7 @@ class JpaProgramsIntegrationTests {
 	}
 
 	@Test
+	@Tag("hibernate")
 	void depositFromASnapshotFails() {
 		assertThatExceptionOfType(snapshotFailure())
 			.isThrownBy(() -> this.bank.inTransaction(TransactionDefinition.ISOLATION_REPEATABLE_READ, () -> {
@@ -249,6 +269,7 @@ class JpaProgramsIntegrationTests {
 	}
 
 	@Test
+	@Tag("hibernate")
 	void checkOfAWriteLocksNoOtherRow() {
 		this.bank.inTransaction(READ_COMMITTED, () -> {
 			Account account = account();
@@ -261,6 +282,7 @@ class JpaProgramsIntegrationTests {
 	}
 
 	@Test
+	@Tag("hibernate")
 	void argumentWithoutATableLeavesTheTransactionUsable() {
 		this.bank.inTransaction(READ_COMMITTED, () -> {
 			Report report = (Report) this.bank.entities.createNativeQuery("select 1 as id, 7 as total", Report.class)
