@@ -1,17 +1,22 @@
 package io.distributedlock.autoconfigure;
 
+import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+
+import io.distributedlock.DistributedLock;
+import io.distributedlock.ScheduledLock;
 
 import org.springframework.boot.context.properties.bind.DataObjectPropertyName;
 import org.springframework.core.ResolvableType;
@@ -28,6 +33,8 @@ final class PropertyNames {
 	 */
 	static final String KEY = "<name>";
 
+	private static final String OF_LOCK = PropertyValues.PREFIX + ".locks." + KEY + ".";
+
 	private static final String INDEX = "[0]";
 
 	private static final Pattern NUMBER = Pattern.compile("[\\[._](\\d{1,9})(?:[]._]|$)");
@@ -43,6 +50,12 @@ final class PropertyNames {
 	 */
 	private static final Pattern WAIT_TIME_SYNONYM = Pattern
 		.compile("(?i)(?<=[._])(default.?)?((acquire|acquisition|wait|try.?lock).?time.?out|max.?wait(.?time)?)$");
+
+	/**
+	 * What they call the nodes of a quorum.
+	 */
+	private static final Pattern NODES_SYNONYM = Pattern
+		.compile("(?i)(?<=redlock[._])(addresses|hosts|servers|ur[il]s)");
 
 	/**
 	 * What means the wait time in some libraries, and the time to live in others.
@@ -104,12 +117,30 @@ final class PropertyNames {
 	}
 
 	/**
-	 * Return the names that may have been meant: the nearest one, or for a plain time-out
-	 * the wait time and then the time to live.
+	 * Return the attribute of an annotation that a name ends with, unless a property can
+	 * set it, or the name is in a group that has nothing to do with annotations.
+	 */
+	Optional<String> attribute(String written) {
+		Matcher named = NAMED.matcher(written);
+		if (named.matches() && isKnownGroup(named.group(4))) {
+			return Optional.empty();
+		}
+		return Stream.of(DistributedLock.class, ScheduledLock.class)
+			.flatMap((annotation) -> Stream.of(annotation.getDeclaredMethods()))
+			.map(Method::getName)
+			.filter((attribute) -> written.matches("(?i).*[._]" + attribute.replaceAll("(?=[A-Z])", "[-_]?")))
+			.filter((attribute) -> !this.types.containsKey(OF_LOCK + DataObjectPropertyName.toDashedForm(attribute)))
+			.findFirst();
+	}
+
+	/**
+	 * Return the names that may have been meant: none, the nearest one, or for a plain
+	 * time-out the wait time and then the time to live.
 	 */
 	List<String> suggestions(String unknown) {
 		String written = TTL_SYNONYM.matcher(WAIT_TIME_SYNONYM.matcher(unknown).replaceFirst("waittime"))
 			.replaceFirst("ttl");
+		written = NODES_SYNONYM.matcher(written).replaceFirst("nodes");
 		Matcher timeout = TIMEOUT.matcher(written);
 		if (timeout.find()) {
 			String asTtl = withLocks(timeout.replaceFirst("ttl"));
@@ -118,7 +149,22 @@ final class PropertyNames {
 				return List.of(ttl.replaceFirst("ttl$", "wait-time"), ttl);
 			}
 		}
-		return List.of(nearest(withLocks(written)));
+		String completed = withLocks(written);
+		String nearest = nearest(completed);
+		return resembles(completed, nearest) ? List.of(nearest) : List.of();
+	}
+
+	/**
+	 * Return whether a name is mistyped, cut short or in the wrong group, rather than
+	 * something else altogether.
+	 */
+	private static boolean resembles(String written, String name) {
+		String last = letters(name.substring(name.lastIndexOf('.')));
+		String writtenLast = letters(written.replaceFirst(".*[._]", ""));
+		return distance(written, name) <= ((last.length() > 4) ? 2 : 1)
+				|| distance(writtenLast, last) <= last.length() / 5 || sameEnding(written, name) > 0
+				|| letters(name).startsWith(letters(written))
+				|| (writtenLast.length() > 3 && last.contains(writtenLast));
 	}
 
 	/**

@@ -107,21 +107,28 @@ final class PropertyWarnings {
 		}
 		for (String written : enumerable.getPropertyNames()) {
 			if (isForLocks(written) && !isKnown(written, source)) {
-				logger.warn("Unknown property '%s' has no effect. Did you mean %s? It is set in: %s"
-					.formatted(LockException.printable(written), suggest(written, source), source.getName()));
+				logger.warn("Unknown property '%s' has no effect. %s It is set in: %s"
+					.formatted(LockException.printable(written), advise(written, source), source.getName()));
 			}
 		}
 	}
 
-	private String suggest(String written, PropertySource<?> source) {
+	private String advise(String written, PropertySource<?> source) {
+		String attribute = this.names.attribute(written).orElse(null);
+		if (attribute != null) {
+			return "No property sets the attribute '%s', so write it in the annotation.".formatted(attribute);
+		}
 		List<String> meant = this.names.suggestions(written)
 			.stream()
 			.map((name) -> (source instanceof SystemEnvironmentPropertySource)
 					? name.replaceAll("[-\\]]", "").replaceAll("[.\\[]", "_").toUpperCase(Locale.ROOT) : name)
 			.map(LockException::printable)
 			.toList();
-		return (meant.size() == 1) ? "'%s'".formatted(meant.get(0))
-				: "'%s' (how long a caller waits for a busy lock) or '%s' (how long a lock outlives a crashed holder)"
+		if (meant.isEmpty()) {
+			return "Remove it, or look up the right name in docs/properties.md.";
+		}
+		return (meant.size() == 1) ? "Did you mean '%s'?".formatted(meant.get(0))
+				: "Did you mean '%s' (how long a caller waits for a busy lock) or '%s' (how long a lock outlives a crashed holder)?"
 					.formatted(meant.get(0), meant.get(1));
 	}
 

@@ -45,6 +45,8 @@ class PropertyWarningsTests {
 			distributed-lock.lease-timeout, distributed-lock.ttl
 			distributed-lock.respons-timeout, distributed-lock.response-timeout
 			distributed-lock.max-hld, distributed-lock.max-hold
+			distributed-lock.fair, distributed-lock.locks.<name>.fair
+			distributed-lock.min-replica, distributed-lock.redis.min-replicas
 			distributed-lock.prefix, distributed-lock.key-prefix
 			distributed-lock.redis.host, spring.data.redis.host
 			distributed-lock.locks.stock.tll, distributed-lock.locks.stock.ttl
@@ -111,7 +113,33 @@ class PropertyWarningsTests {
 	void neverGuessesTheLongestHold(String written, CapturedOutput output) {
 		set("distributed-lock." + written, "10s");
 		PropertyWarnings.report(this.environment);
-		assertThat(output).contains("Did you mean").doesNotContain("max-hold");
+		assertThat(output).contains("Unknown property").doesNotContain("max-hold");
+	}
+
+	@ParameterizedTest
+	@CsvSource(textBlock = """
+			distributed-lock.fenced, fenced
+			distributed-lock.locks.stock.fenced, fenced
+			distributed-lock.stock.reentrant, reentrant
+			distributed-lock.defaults.mode, mode
+			distributed-lock.locks.stock.key, key
+			distributed-lock.locks.stock.fallback, fallback
+			distributed-lock.locks.report.retry-calling-task, retryCallingTask
+			DISTRIBUTED_LOCK_LOCKS_STOCK_FENCED, fenced
+			""")
+	void namesAnAttributeThatNoPropertySets(String written, String attribute, CapturedOutput output) {
+		set(written, "true");
+		PropertyWarnings.report(this.environment);
+		assertThat(output).containsOnlyOnce("No property sets the attribute '%s'".formatted(attribute))
+			.doesNotContain("Did you mean");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "fencing", "retries", "ssl", "namespace", "redis.mode", "locks.stock.priority" })
+	void suggestsNothingIfNoPropertyIsSimilar(String written, CapturedOutput output) {
+		set("distributed-lock." + written, "true");
+		PropertyWarnings.report(this.environment);
+		assertThat(output).containsOnlyOnce("has no effect. Remove it");
 	}
 
 	@ParameterizedTest
