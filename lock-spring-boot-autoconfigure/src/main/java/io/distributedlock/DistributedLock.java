@@ -123,6 +123,7 @@ public @interface DistributedLock {
 	 * <li>A {@code Date}, {@code Calendar}, {@code OffsetDateTime} or
 	 * {@code ZonedDateTime} gives its instant in UTC. To lock a day, use a
 	 * {@code LocalDate}.
+	 * <li>A value class of Kotlin gives the text of its content.
 	 * <li>In a record without a {@code toString()} of its own, sets and maps are sorted,
 	 * and decimals and dates follow these rules.
 	 * <li>A map, a collection or array that is only a part of the key, and a text with an

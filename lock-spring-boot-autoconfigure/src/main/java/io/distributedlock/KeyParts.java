@@ -1,5 +1,7 @@
 package io.distributedlock;
 
+import java.util.Arrays;
+
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +43,26 @@ final class KeyParts {
 		String raw = KeyText.raw(value, () -> describe(name));
 		WARNINGS.checkType(describe(name), value.getClass());
 		return KeyText.normalize(value, raw);
+	}
+
+	/**
+	 * Return the parts with the content of each value class, or the same array if there
+	 * is none.
+	 */
+	static @Nullable Object[] unboxAll(String name, @Nullable Object[] parts) {
+		@Nullable Object[] contents = parts;
+		for (int i = 0; i < parts.length; i++) {
+			Object content = unbox(name, parts[i]);
+			if (content != parts[i]) {
+				contents = Arrays.copyOf(contents, parts.length, Object[].class);
+				contents[i] = content;
+			}
+		}
+		return contents;
+	}
+
+	static @Nullable Object unbox(String name, @Nullable Object part) {
+		return KeyText.unbox(part, (type) -> WARNINGS.notUnboxed(describe(name), type));
 	}
 
 	private static String describe(String name) {

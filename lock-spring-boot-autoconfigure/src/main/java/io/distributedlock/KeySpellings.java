@@ -29,11 +29,13 @@ import org.jspecify.annotations.Nullable;
  * @param current the key that users see
  * @param formerKeys the keys that the store takes with that of the specification, sorted
  * @param position the text by which the lock is sorted among those of a call
+ * @param storedKeys the keys under which earlier versions store the marks, lock tokens
+ * and fences of the lock. Only a value class of Kotlin makes them differ from its key
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-public record KeySpellings(String current, List<String> formerKeys, String position) {
+public record KeySpellings(String current, List<String> formerKeys, String position, List<String> storedKeys) {
 
 	/**
 	 * The order in which locks are acquired: that of their keys, as in earlier versions,
@@ -63,7 +65,43 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 		List<String> all = (formerKeys.size() == 1 && spec.formerKeys().isEmpty()) ? formerKeys
 				: Stream.concat(spec.formerKeys().stream(), formerKeys.stream()).distinct().sorted().toList();
 		String position = (all.get(0).compareTo(spec.key()) < 0) ? all.get(0) : spec.key();
-		return spec.withSpellings(spec.key(), new KeySpellings(spec.key(), all, position));
+		return spec.withSpellings(spec.key(), new KeySpellings(spec.key(), all, position, storedKeys(spec)));
+	}
+
+	/**
+	 * Give a lock another key. Its present key becomes a former one, which is always
+	 * held: applications have switched off the former keys of the first release, but
+	 * still run versions that use this one.
+	 * @param spec the lock, as earlier versions spell it
+	 * @param key the whole key that users see
+	 * @return the lock with both keys
+	 */
+	public static LockSpec respell(LockSpec spec, String key) {
+		return key.equals(spec.key()) ? spec
+				: add(spec.withSpellings(key, new KeySpellings(key, spec.formerKeys(), key, List.of(spec.key()))),
+						List.of(spec.key()));
+	}
+
+	/**
+	 * Return the keys under which earlier versions store what belongs to a lock.
+	 * @param spec the lock
+	 * @return one key, or several if values of a call have been merged
+	 */
+	public static List<String> storedKeys(LockSpec spec) {
+		KeySpellings spellings = spec.spellings();
+		return (spellings != null) ? spellings.storedKeys : List.of(spec.key());
+	}
+
+	/**
+	 * Return a lock as earlier versions take it.
+	 * @param spec the lock
+	 * @return the lock of its first {@link #storedKeys(LockSpec) stored key} alone, or
+	 * the same lock if that is its key
+	 */
+	public static LockSpec asStored(LockSpec spec) {
+		KeySpellings spellings = spec.spellings();
+		return (spellings == null || spellings.storedKeys.get(0).equals(spec.key())) ? spec
+				: spec.withSpellings(spellings.storedKeys.get(0), null);
 	}
 
 	/**
@@ -76,6 +114,11 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 	public static LockSpec merge(LockSpec first, LockSpec other) {
 		LockSpec merged = (PREFERENCE.compare(other, first) < 0) ? add(other, first.formerKeys())
 				: add(first, other.formerKeys());
+		if (!storedKeys(first).equals(storedKeys(other))) {
+			merged = merged.withSpellings(merged.key(),
+					new KeySpellings(currentKey(merged), merged.formerKeys(), positionOf(merged),
+							Stream.of(first, other).flatMap((each) -> storedKeys(each).stream()).distinct().toList()));
+		}
 		return (first.isFenced() != other.isFenced()) ? merged.withFenced(true) : merged;
 	}
 
@@ -142,10 +185,11 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 		// A lease that is passed on would have a token from before the other grant
 		LockSpec fair = spec.withFair(true);
 		List<LockSpec> parts = new ArrayList<>();
-		parts.add(fair.withSpellings(spec.key(), new KeySpellings(spec.key(), together, positionOf(spec))));
+		parts.add(fair.withSpellings(spec.key(),
+				new KeySpellings(spec.key(), together, positionOf(spec), storedKeys(spec))));
 		for (String key : spec.formerKeys()) {
 			if (!together.contains(key)) {
-				parts.add(fair.withSpellings(key, new KeySpellings(spec.key(), List.of(), key)));
+				parts.add(fair.withSpellings(key, new KeySpellings(spec.key(), List.of(), key, List.of(key))));
 			}
 		}
 		return parts;

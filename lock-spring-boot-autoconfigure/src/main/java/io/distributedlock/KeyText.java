@@ -1,6 +1,7 @@
 package io.distributedlock;
 
 import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.math.BigDecimal;
 import java.time.Instant;
@@ -18,6 +19,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -25,6 +27,7 @@ import java.util.stream.Stream;
 
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.core.KotlinDetector;
 import org.springframework.util.ReflectionUtils;
 
 /**
@@ -83,6 +86,45 @@ public final class KeyText {
 			return optional.isPresent() ? optional.getAsDouble() : null;
 		}
 		return value;
+	}
+
+	/**
+	 * Return the content of a value class of Kotlin. The compiler passes the content
+	 * alone wherever it can, so only the content gives the same key everywhere.
+	 * @param value any value
+	 * @param unusable is told the name of a value class whose content cannot be a key
+	 * @return the content, or the same value if it has none that can be a key
+	 */
+	public static @Nullable Object unbox(@Nullable Object value, Consumer<String> unusable) {
+		Object box = unwrap(value);
+		if (box == null || !isValueClass(box)) {
+			return value;
+		}
+		Object content = box;
+		while (content != null && isValueClass(content)) {
+			// Every value class has this method, so kotlin-reflect is not needed
+			Method unbox = ReflectionUtils.findMethod(content.getClass(), "unbox-impl");
+			content = (unbox != null && unbox.trySetAccessible()) ? unwrap(ReflectionUtils.invokeMethod(unbox, content))
+					: null;
+		}
+		if (canBeKey(content)) {
+			return content;
+		}
+		unusable.accept(box.getClass().getName());
+		return value;
+	}
+
+	private static boolean isValueClass(Object value) {
+		return !isPlain(value.getClass()) && KotlinDetector.isInlineClass(value.getClass());
+	}
+
+	private static boolean canBeKey(@Nullable Object value) {
+		try {
+			return raw(value, () -> "").length() <= LockSpec.MAX_KEY_LENGTH;
+		}
+		catch (InvalidLockKeyException ex) {
+			return false;
+		}
 	}
 
 	/**

@@ -167,7 +167,9 @@ public final class LockSpec {
 			return of(name);
 		}
 		Options options = Options.named(checkName(checkKey(name)));
-		return new LockSpec(options.prefix + checkKey(KeyParts.join(name, key)), options);
+		LockSpec spec = new LockSpec(options.prefix + checkKey(KeyParts.join(name, key)), options);
+		@Nullable Object[] contents = KeyParts.unboxAll(name, key);
+		return (contents != key) ? KeySpellings.respell(spec, of(name, contents).key) : spec;
 	}
 
 	/**
@@ -201,7 +203,7 @@ public final class LockSpec {
 	 * @since 0.1.0
 	 */
 	public static LockSpec ofKey(@Nullable Object key) {
-		return ofKey(KeyParts.text(Options.DEFAULT.name, key));
+		return new LockSpec(SEPARATOR, Options.DEFAULT).withKey(key);
 	}
 
 	/**
@@ -212,7 +214,9 @@ public final class LockSpec {
 	 * @since 0.1.0
 	 */
 	public LockSpec withKey(@Nullable Object key) {
-		return withKey(KeyParts.text(name(), key));
+		LockSpec spec = withKey(KeyParts.text(name(), key));
+		Object content = KeyParts.unbox(name(), key);
+		return (content != key) ? KeySpellings.respell(spec, withKey(content).key) : spec;
 	}
 
 	/**

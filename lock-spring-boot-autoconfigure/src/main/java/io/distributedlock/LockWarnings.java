@@ -47,6 +47,18 @@ public final class LockWarnings {
 	}
 
 	/**
+	 * Warn that the content of a value class of Kotlin cannot be a key.
+	 * @param subject describes the key
+	 * @param type the name of the value class
+	 */
+	public void notUnboxed(String subject, String type) {
+		add(subject,
+				("it uses the toString() of the value class %s, whose content cannot be one key. A plain parameter "
+						+ "of that class gives another lock. Use a property that is a text or a number.")
+					.formatted(type));
+	}
+
+	/**
 	 * Warn if a duration has no unit.
 	 * @param subject describes the attribute or property
 	 * @param text the duration as it was written

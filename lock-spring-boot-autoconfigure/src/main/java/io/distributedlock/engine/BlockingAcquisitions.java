@@ -98,8 +98,9 @@ final class BlockingAcquisitions {
 	/**
 	 * Enter the lock that a token holds.
 	 */
-	LockLease acquire(LockSpec spec, LockToken token) {
-		LockTokens tokens = this.lifecycle.engine(spec).tokens();
+	LockLease acquire(LockSpec wanted, LockToken token) {
+		LockTokens tokens = this.lifecycle.engine(wanted).tokens();
+		LockSpec spec = tokens.lockOf(wanted, token);
 		if (tokens.isUsedHere(spec, token)) {
 			return Objects.requireNonNull(acquire(spec.withMinHold(null), true));
 		}

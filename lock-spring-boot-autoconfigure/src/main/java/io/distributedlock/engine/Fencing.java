@@ -2,7 +2,7 @@ package io.distributedlock.engine;
 
 import java.util.Collection;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.stream.Collectors;
 
 import io.distributedlock.KeySpellings;
@@ -23,18 +23,18 @@ final class Fencing {
 	 * Put the fences of some new entries in place.
 	 */
 	static void begin(Collection<LockSpec> specs, List<LockLease> leases, TransactionHooks hooks) {
-		Set<String> keys = specs.stream()
+		Map<String, List<String>> storedKeys = specs.stream()
 			.filter((spec) -> spec.isFenced() && !spec.isAuxiliary())
-			.map(LockSpec::key)
-			.collect(Collectors.toSet());
+			.collect(Collectors.toMap(LockSpec::key, KeySpellings::storedKeys, (first, other) -> first));
 		for (LockLease each : leases) {
-			if (keys.contains(each.key())) {
+			List<String> stored = storedKeys.get(each.key());
+			if (stored != null) {
 				if (!(KeySpellings.ofCurrentKey(each) instanceof LeaseHandle entry)) {
 					throw needsThread(each.key());
 				}
 				HeldLease lease = entry.lease();
 				entry.markFenced();
-				Runnable end = hooks.fence(entry, () -> ThreadLeases.coversTransactions(lease));
+				Runnable end = hooks.fence(entry, stored, () -> ThreadLeases.coversTransactions(lease));
 				if (end != null) {
 					entry.addEndOfLockedCode(end);
 				}

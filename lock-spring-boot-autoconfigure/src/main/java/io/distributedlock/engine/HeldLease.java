@@ -5,6 +5,7 @@ import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 
+import io.distributedlock.KeySpellings;
 import io.distributedlock.LockException;
 import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.internal.LossReactions;
@@ -174,6 +175,11 @@ final class HeldLease implements LockHold, Holding {
 	private boolean auxiliary;
 
 	/**
+	 * The key under which earlier versions look for a lock token of this lease.
+	 */
+	private String storedKey = "";
+
+	/**
 	 * The lease of the next thread, to which this one was passed on.
 	 */
 	private volatile @Nullable HeldLease next;
@@ -233,6 +239,7 @@ final class HeldLease implements LockHold, Holding {
 		this.traceId = waiter.traceId();
 		this.reentrant = waiter.spec().isReentrant();
 		this.auxiliary = waiter.spec().isAuxiliary();
+		this.storedKey = KeySpellings.asStored(waiter.spec()).key();
 		this.releasedAtStop = waiter.spec().isReleaseAtStop();
 		this.thread = waiter.thread();
 		this.attached = (waiter.thread() != null) ? 1 : 0;
@@ -649,6 +656,10 @@ final class HeldLease implements LockHold, Holding {
 
 	boolean isAuxiliary() {
 		return this.auxiliary;
+	}
+
+	String storedKey() {
+		return this.storedKey;
 	}
 
 	void forbidPassing() {

@@ -99,7 +99,7 @@ final class LockTokens {
 				.printable("Lock '%s' cannot become a lock token: %s".formatted(lease.key(), obstacle)));
 		}
 		LockToken token = LockToken.random();
-		TokenOwner owner = TokenOwner.of(lease.request(), lease.fencingToken(), token, label);
+		TokenOwner owner = TokenOwner.of(lease.request(), lease.storedKey(), lease.fencingToken(), token, label);
 		boolean ofThisThread = entry.isAttached() && lease.thread() == Thread.currentThread();
 		boolean inTransaction = ofThisThread && this.transactionHooks.postponeRelease(() -> {
 		});
@@ -171,6 +171,23 @@ final class LockTokens {
 	// A token is used
 
 	/**
+	 * Return the lock that a token holds. If an earlier version has made the token, that
+	 * is the stored key alone.
+	 */
+	LockSpec lockOf(LockSpec spec, LockToken token) {
+		LockSpec stored = KeySpellings.asStored(spec);
+		if (stored.key().equals(spec.key())) {
+			return spec;
+		}
+		refuseToBlock(spec.key());
+		TokenUse own = ownUse(stored, token);
+		TokenOwner owner = (own != null) ? own.owner()
+				: TokenOwner.parse(await(spec.key(), this.store.inspect(stored.key())).holder());
+		return (owner != null && owner.isOf(token, stored.key()) && !owner.formerKeys().contains(spec.key())) ? stored
+				: spec;
+	}
+
+	/**
 	 * Return whether the current thread uses a token already.
 	 */
 	boolean isUsedHere(LockSpec spec, LockToken token) {
@@ -182,7 +199,7 @@ final class LockTokens {
 		Assert.isTrue(spec.permits() == 1, "'spec' must be an exclusive lock, as only that can have a lock token");
 		HeldLease lease = this.threadLeases.find(spec.key());
 		TokenUse use = (lease != null) ? TokenUse.of(lease.request()) : null;
-		if (lease == null || use == null || !use.owner().hash().equals(token.hash(spec.key()))) {
+		if (lease == null || use == null || !use.owner().isOf(token, spec.key())) {
 			return null;
 		}
 		if (use.isReleased()) {
@@ -207,7 +224,8 @@ final class LockTokens {
 		refuseToBlock(key);
 		long startedAt = this.clock.nanoTime();
 		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
-		LockSpec spec = KeySpellings.add(wanted.withMinHold(null), owner.formerKeys());
+		LockSpec spec = KeySpellings.add(wanted.withMinHold(null),
+				owner.formerKeys().stream().filter((other) -> !other.equals(key)).toList());
 		Duration ttl = QueueKey.of(spec, this.settings).ttl();
 		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", waitTime);
 		LeaseRequest request = useKey;
@@ -229,7 +247,8 @@ final class LockTokens {
 		}
 	}
 
-	void extend(LockSpec spec, LockToken token, Duration ttl) {
+	void extend(LockSpec wanted, LockToken token, Duration ttl) {
+		LockSpec spec = lockOf(wanted, token);
 		String key = spec.key();
 		LockSpec.checkTtl(ttl);
 		refuseToBlock(key);
@@ -262,7 +281,8 @@ final class LockTokens {
 		}
 	}
 
-	ReleaseOutcome release(LockSpec spec, LockToken token) {
+	ReleaseOutcome release(LockSpec wanted, LockToken token) {
+		LockSpec spec = lockOf(wanted, token);
 		TokenUse own = ownUse(spec, token);
 		if (own != null) {
 			own.releaseAtEnd();
@@ -284,7 +304,7 @@ final class LockTokens {
 
 	private static TokenOwner ownerOf(LockState state, LockToken token) {
 		TokenOwner owner = TokenOwner.parse(state.holder());
-		if (owner == null || !owner.hash().equals(token.hash(state.key()))) {
+		if (owner == null || !owner.isOf(token, state.key())) {
 			throw invalid(state.key());
 		}
 		return owner;

@@ -19,6 +19,7 @@ import org.springframework.beans.factory.aot.BeanRegistrationAotContribution;
 import org.springframework.beans.factory.aot.BeanRegistrationAotProcessor;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.beans.factory.support.RegisteredBean;
+import org.springframework.core.KotlinDetector;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.expression.ParseException;
@@ -53,6 +54,10 @@ final class LockKeyAotProcessor implements BeanRegistrationAotProcessor {
 			hints.registerType(type, MemberCategory.INVOKE_PUBLIC_METHODS, MemberCategory.INVOKE_PUBLIC_CONSTRUCTORS);
 			Stream.of(type.getFields()).forEach(hints::registerField);
 		}
+		key.keyTypes()
+			.stream()
+			.filter(KotlinDetector::isInlineClass)
+			.forEach((type) -> hints.registerType(type, MemberCategory.INVOKE_DECLARED_METHODS));
 		// The text of a record is made from its fields
 		key.keyTypes()
 			.stream()

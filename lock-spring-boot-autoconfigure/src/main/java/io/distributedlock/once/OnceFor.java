@@ -7,6 +7,7 @@ import java.util.regex.Pattern;
 
 import io.distributedlock.Hashes;
 import io.distributedlock.InternalApi;
+import io.distributedlock.KeySpellings;
 import io.distributedlock.LockSpec;
 
 /**
@@ -73,10 +74,10 @@ public final class OnceFor {
 	/**
 	 * Return the mark of one key.
 	 * @param lock the lock of a call
+	 * @param key one of its {@link KeySpellings#storedKeys(LockSpec) stored keys}
 	 * @return its mark
 	 */
-	public Mark mark(LockSpec lock) {
-		String key = lock.key();
+	public Mark mark(LockSpec lock, String key) {
 		return new Mark(lock, this.marks.withKey((key.length() > LockSpec.MAX_KEY_LENGTH) ? hash(key) : key),
 				this.method, this.time);
 	}

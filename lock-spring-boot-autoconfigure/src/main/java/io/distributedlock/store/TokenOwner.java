@@ -2,6 +2,7 @@ package io.distributedlock.store;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
@@ -44,20 +45,28 @@ public record TokenOwner(String instance, String hash, long fencingToken, @Nulla
 	/**
 	 * Describe the owner for a new token.
 	 * @param lease the lease that the token replaces
+	 * @param storedKey the key under which earlier versions look for the token. If that
+	 * is a former key, the owner names the current one, too, so that they release it
 	 * @param fencingToken its fencing token
 	 * @param token the token
 	 * @param label its label, or null
 	 * @return the owner
 	 * @throws IllegalArgumentException if the label or the former keys cannot be stored
 	 */
-	public static TokenOwner of(LeaseRequest lease, long fencingToken, LockToken token, @Nullable String label) {
+	public static TokenOwner of(LeaseRequest lease, String storedKey, long fencingToken, LockToken token,
+			@Nullable String label) {
 		Assert.isTrue(label == null || (!label.isBlank() && label.length() <= LockToken.MAX_LABEL_LENGTH),
 				"'label' must not be blank, and must have at most %d characters".formatted(LockToken.MAX_LABEL_LENGTH));
 		Assert.isTrue(label == null || decode(encode(label)).equals(label),
 				"'label' must not contain half a character");
 		FormerKeysClaim claim = lease.formerKeys();
+		List<String> keys = new ArrayList<>((claim != null) ? claim.keys() : List.of());
+		boolean underFormerKey = keys.contains(storedKey);
+		if (underFormerKey) {
+			keys.add(lease.key());
+		}
 		TokenOwner owner = new TokenOwner(lease.owner().substring(0, lease.owner().indexOf(':')),
-				token.hash(lease.key()), fencingToken, label, (claim != null) ? claim.keys() : List.of());
+				token.hash(underFormerKey ? storedKey : lease.key()), fencingToken, label, List.copyOf(keys));
 		Assert
 			.isTrue(owner.equals(parse(owner.text())), "The former spelling of this key is too long for a lock token, "
 					+ "or contains half a character. Use a shorter key, or set 'distributed-lock.hold-former-keys' to false.");
@@ -84,6 +93,17 @@ public record TokenOwner(String instance, String hash, long fencingToken, @Nulla
 					.map(TokenOwner::decode)
 					.filter((key) -> !key.isEmpty())
 					.toList());
+	}
+
+	/**
+	 * Return whether this is the owner of a lock token.
+	 * @param token the token
+	 * @param key the key that this owner holds
+	 * @return whether the token was made for that lock
+	 */
+	public boolean isOf(LockToken token, String key) {
+		List<String> keys = this.formerKeys.contains(key) ? this.formerKeys : List.of(key);
+		return keys.stream().map(token::hash).anyMatch(this.hash::equals);
 	}
 
 	/**

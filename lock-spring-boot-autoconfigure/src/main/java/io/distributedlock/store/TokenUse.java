@@ -193,7 +193,8 @@ public final class TokenUse {
 
 		private CompletionStage<Boolean> forEachKey(Duration ttl,
 				Function<LeaseRequest, CompletionStage<Boolean>> operation) {
-			return FormerKeysRequest.all(owner().requests(this.request.key(), ttl).stream().map(operation).toList());
+			return FormerKeysRequest
+				.all(owner().requests(this.request.key(), ttl).stream().distinct().map(operation).toList());
 		}
 
 	}

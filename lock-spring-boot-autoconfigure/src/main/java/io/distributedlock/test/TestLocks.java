@@ -334,7 +334,7 @@ public final class TestLocks implements AutoCloseable {
 		}
 
 		@Override
-		public @Nullable Runnable fence(LockLease lease, BooleanSupplier applies) {
+		public @Nullable Runnable fence(LockLease lease, List<String> storedKeys, BooleanSupplier applies) {
 			return null;
 		}
 

@@ -1,6 +1,7 @@
 package io.distributedlock.transaction;
 
 import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -199,11 +200,11 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	}
 
 	@Override
-	public @Nullable Runnable fence(LockLease lease, BooleanSupplier applies) {
+	public @Nullable Runnable fence(LockLease lease, List<String> storedKeys, BooleanSupplier applies) {
 		MethodInvocation invocation = invocation();
 		TransactionDefinition own = (invocation != null) ? this.ownTransactions.definition(invocation) : null;
 		return this.fences.forLock(lease.key(), isIndependent(TransactionLocks.state()))
-			.announce(lease, applies, own != null && own.isReadOnly());
+			.announce(lease, storedKeys, applies, own != null && own.isReadOnly());
 	}
 
 	@Override

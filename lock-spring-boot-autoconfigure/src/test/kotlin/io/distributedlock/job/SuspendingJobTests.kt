@@ -1,7 +1,9 @@
 package io.distributedlock.job
 
+import io.distributedlock.LockLease
 import io.distributedlock.ScheduledLock
 import io.distributedlock.memory.MemoryLockStore
+import io.distributedlock.testsupport.OwnLog
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
@@ -37,6 +39,19 @@ class SuspendingJobTests {
 		}
 	}
 
+	@Test
+	fun valueClassInTheKeyKeepsItsTextWithAWarning() {
+		start().use { context ->
+			OwnLog().use { log ->
+				val work = context.getBean(Work::class.java)
+				assertThat(work.runFor(7u)).isEqualTo("tenants::7")
+				assertThat(log.warnings()).isEmpty()
+				repeat(2) { assertThat(work.runFor(UInt.MAX_VALUE)).isEqualTo("tenants::4294967295") }
+				assertThat(log.warnings().single()).contains("the records of a job are stored under that text")
+			}
+		}
+	}
+
 	private fun start() = JobApplication.start({ context ->
 		context.beanFactory.registerSingleton("store", store)
 		context.beanFactory.registerSingleton("taskScheduler", ManualScheduler(InstantSource.system()))
@@ -51,6 +66,9 @@ class SuspendingJobTests {
 			delay(1)
 			runs.incrementAndGet()
 		}
+
+		@ScheduledLock(name = "tenants", key = "#tenant")
+		open fun runFor(tenant: UInt?): String? = LockLease.current().get().key()
 
 	}
 

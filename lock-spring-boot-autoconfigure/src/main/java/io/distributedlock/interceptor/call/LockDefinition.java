@@ -42,8 +42,7 @@ public record LockDefinition(String location, LockSpec spec, @Nullable LockKeyEx
 	 * @throws InvalidLockKeyException if there is no valid key
 	 */
 	List<LockSpec> specs(MethodInvocation invocation) {
-		return (this.key != null) ? this.key.evaluate(invocation, this.spec) : List.of(this.spec);
-
+		return (this.key != null) ? this.key.evaluate(invocation, this.spec, this.job != null) : List.of(this.spec);
 	}
 
 	/**

@@ -3,6 +3,7 @@ package io.distributedlock.interceptor.call;
 import java.util.ArrayList;
 import java.util.List;
 
+import io.distributedlock.KeySpellings;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
@@ -34,7 +35,8 @@ record LockedCall(LockedMethod method, List<LockSpec> specs, List<LockDefinition
 		for (int i = 0; i < this.specs.size(); i++) {
 			OnceFor onceFor = this.definitions.get(i).onceFor();
 			if (onceFor != null) {
-				marks.add(onceFor.mark(this.specs.get(i)));
+				LockSpec lock = this.specs.get(i);
+				KeySpellings.storedKeys(lock).forEach((key) -> marks.add(onceFor.mark(lock, key)));
 			}
 		}
 		return marks;

@@ -23,8 +23,7 @@ import org.springframework.expression.spel.support.StandardEvaluationContext;
 import org.springframework.util.ObjectUtils;
 
 /**
- * One evaluation of a key expression, in the current spelling or in that of earlier
- * versions. Those escaped every separator, and did not normalize values.
+ * One evaluation of a key expression, in one {@link Spelling}.
  */
 final class KeyEvaluation {
 
@@ -39,14 +38,16 @@ final class KeyEvaluation {
 
 	private final LockWarnings warnings;
 
-	private final boolean former;
+	private final Spelling spelling;
 
 	private boolean spellingsDiffer;
 
-	KeyEvaluation(String description, LockWarnings warnings, boolean former) {
+	private boolean hasValueClass;
+
+	KeyEvaluation(String description, LockWarnings warnings, Spelling spelling) {
 		this.description = description;
 		this.warnings = warnings;
-		this.former = former;
+		this.spelling = spelling;
 	}
 
 	static KeyEvaluation of(ExpressionState state) {
@@ -64,7 +65,7 @@ final class KeyEvaluation {
 	List<String> keys(@Nullable Object result) {
 		Object value = KeyText.unwrap(result);
 		if (value == null || !(value instanceof Collection || value.getClass().isArray())) {
-			return List.of(text(value, () -> this.description));
+			return List.of(text(unbox(value), () -> this.description));
 		}
 		if (value instanceof byte[] || value instanceof char[]) {
 			throw new InvalidLockKeyException(
@@ -80,7 +81,7 @@ final class KeyEvaluation {
 		LockLeases.checkSize(elements.size());
 		List<String> keys = new ArrayList<>(elements.size());
 		for (Object element : elements) {
-			keys.add(text(KeyText.unwrap(element), () -> this.description + ", element " + keys.size() + ","));
+			keys.add(text(unbox(element), () -> this.description + ", element " + keys.size() + ","));
 		}
 		return keys;
 	}
@@ -96,13 +97,19 @@ final class KeyEvaluation {
 		if (separator == null) {
 			return (value instanceof String string) ? string : KeyText.raw(KeyText.unwrap(value), subject);
 		}
-		String text = (value instanceof String string) ? string : text(KeyText.unwrap(value), subject);
+		String text = (value instanceof String string) ? string : text(unbox(value), subject);
 		String escaped = separator.isEmpty() ? text : LockSpec.escape(text, separator.charAt(0));
 		if (escaped.length() != text.length() && separator.charAt(0) == ':') {
 			this.warnings.escaped(this.description);
 			return escaped;
 		}
 		return choose(text, escaped);
+	}
+
+	private @Nullable Object unbox(@Nullable Object value) {
+		Object content = KeyText.unbox(value, (type) -> this.warnings.notUnboxed(this.description, type));
+		this.hasValueClass |= content != value;
+		return KeyText.unwrap((this.spelling == Spelling.UNBOXED) ? content : value);
 	}
 
 	private String text(@Nullable Object value, Supplier<String> subject) {
@@ -113,14 +120,44 @@ final class KeyEvaluation {
 
 	private String choose(String currentText, String formerText) {
 		this.spellingsDiffer |= !currentText.equals(formerText);
-		return this.former ? formerText : currentText;
+		return (this.spelling == Spelling.FIRST) ? formerText : currentText;
 	}
 
 	/**
-	 * Return whether the other spelling would have given another text so far.
+	 * Return whether the {@link Spelling#FIRST first} spelling would have given another
+	 * text so far.
 	 */
 	boolean spellingsDiffer() {
 		return this.spellingsDiffer;
+	}
+
+	/**
+	 * Return whether a value class of Kotlin has been a part of a key so far.
+	 */
+	boolean hasValueClass() {
+		return this.hasValueClass;
+	}
+
+	/**
+	 * How values become text, the oldest way first.
+	 */
+	enum Spelling {
+
+		/**
+		 * Every separator is escaped, and values are not normalized.
+		 */
+		FIRST,
+
+		/**
+		 * The current spelling, except that a value class gives its {@code toString()}.
+		 */
+		BOXED,
+
+		/**
+		 * A value class gives the text of its content.
+		 */
+		UNBOXED
+
 	}
 
 	private static final class State extends ExpressionState {

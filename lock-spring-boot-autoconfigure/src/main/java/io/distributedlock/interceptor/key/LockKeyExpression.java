@@ -5,6 +5,8 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.InvalidLockDefinitionException;
@@ -13,6 +15,7 @@ import io.distributedlock.KeySpellings;
 import io.distributedlock.KeyText;
 import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.interceptor.key.KeyEvaluation.Spelling;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +27,7 @@ import org.springframework.expression.spel.ast.Literal;
 import org.springframework.expression.spel.ast.SpelNodeImpl;
 import org.springframework.expression.spel.ast.VariableReference;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
+import org.springframework.util.Assert;
 
 /**
  * Computes the keys of a call from the {@code key} of one annotation:
@@ -113,13 +117,13 @@ public final class LockKeyExpression {
 	 * Compute the keys of a call.
 	 * @param invocation the call
 	 * @param spec the name and the settings of the lock
-	 * @return at least one specification. A key occurs twice only if it has two former
-	 * keys
+	 * @param job whether the lock is that of a scheduled job
+	 * @return at least one specification. A key occurs twice only if it has former keys
 	 * @throws InvalidLockKeyException if there is no usable key
 	 */
-	public List<LockSpec> evaluate(MethodInvocation invocation, LockSpec spec) {
+	public List<LockSpec> evaluate(MethodInvocation invocation, LockSpec spec, boolean job) {
 		String plain = (this.argument != null) ? plainText(invocation.getArguments()[this.argument]) : null;
-		return (plain != null) ? List.of(withKey(spec, plain)) : evaluateInFull(invocation, spec);
+		return (plain != null) ? List.of(withKey(spec, plain)) : evaluateInFull(invocation, spec, job);
 	}
 
 	/**
@@ -133,20 +137,29 @@ public final class LockKeyExpression {
 		return (value instanceof Long || value instanceof Integer || value instanceof UUID) ? value.toString() : null;
 	}
 
-	private List<LockSpec> evaluateInFull(MethodInvocation invocation, LockSpec spec) {
+	private List<LockSpec> evaluateInFull(MethodInvocation invocation, LockSpec spec, boolean job) {
 		try {
-			KeyEvaluation evaluation = evaluation(false);
+			KeyEvaluation evaluation = evaluation(Spelling.BOXED);
 			Object value = valueOf(invocation, evaluation);
 			boolean partsDiffer = evaluation.spellingsDiffer();
+			boolean partsAreBoxed = evaluation.hasValueClass();
 			List<String> keys = evaluation.keys(value);
+			List<LockSpec> specs;
 			if (this.holdFormerKeys && evaluation.spellingsDiffer()) {
 				// Methods may transform a joined text, so only the expression can spell
 				// it
-				KeyEvaluation former = evaluation(true);
-				return withSpellings(spec, keys, former.keys(partsDiffer ? valueOf(invocation, former) : value));
+				KeyEvaluation former = evaluation(Spelling.FIRST);
+				specs = withSpellings(spec, keys, former.keys(partsDiffer ? valueOf(invocation, former) : value));
 			}
-			return (keys.size() == 1) ? List.of(withKey(spec, keys.get(0)))
-					: keys.stream().distinct().map((key) -> withKey(spec, key)).toList();
+			else if (evaluation.hasValueClass()) {
+				specs = withSpellings(spec, keys, keys);
+			}
+			else {
+				return (keys.size() == 1) ? List.of(withKey(spec, keys.get(0)))
+						: keys.stream().distinct().map((key) -> withKey(spec, key)).toList();
+			}
+			return evaluation.hasValueClass()
+					? unbox(specs, (unboxed) -> partsAreBoxed ? valueOf(invocation, unboxed) : value, job) : specs;
 		}
 		catch (InvalidLockKeyException ex) {
 			throw ex;
@@ -156,6 +169,33 @@ public final class LockKeyExpression {
 			throw new InvalidLockKeyException("%s could not be evaluated: %s. Check the expression and the arguments."
 				.formatted(this.description, reason), isPrintable(ex) ? ex : null);
 		}
+	}
+
+	/**
+	 * Give locks the keys that the contents of their value classes make.
+	 */
+	private List<LockSpec> unbox(List<LockSpec> specs, Function<KeyEvaluation, @Nullable Object> value, boolean job) {
+		String obstacle = "the records of a job are stored under that text";
+		try {
+			KeyEvaluation unboxed = evaluation(Spelling.UNBOXED);
+			List<String> keys = unboxed.keys(value.apply(unboxed));
+			Assert.state(keys.size() == specs.size(), "The expression splits or filters a joined text");
+			List<LockSpec> respelled = IntStream.range(0, keys.size())
+				.mapToObj((i) -> KeySpellings.respell(specs.get(i), specs.get(i).withKey(keys.get(i)).key()))
+				.toList();
+			if (!job || respelled.equals(specs)) {
+				return respelled;
+			}
+		}
+		catch (RuntimeException ex) {
+			obstacle = "the expression depends on that text";
+		}
+		this.settings.warnings()
+			.add(this.description, ("it uses the toString() of a value class, because %s. "
+					+ "The same value as a plain parameter gives another lock. If both must exclude each other, "
+					+ "use the property of the value class, and restart all instances together.")
+				.formatted(obstacle));
+		return specs;
 	}
 
 	private @Nullable Object valueOf(MethodInvocation invocation, KeyEvaluation evaluation) {
@@ -168,8 +208,8 @@ public final class LockKeyExpression {
 		return evaluation.evaluate(this.node, context);
 	}
 
-	private KeyEvaluation evaluation(boolean former) {
-		return new KeyEvaluation(this.description, this.settings.warnings(), former);
+	private KeyEvaluation evaluation(Spelling spelling) {
+		return new KeyEvaluation(this.description, this.settings.warnings(), spelling);
 	}
 
 	private List<LockSpec> withSpellings(LockSpec spec, List<String> keys, List<String> formerKeys) {

@@ -26,9 +26,9 @@ record Fence(String key, String id, long holder, long token, BooleanSupplier app
 
 	private static final SecureRandom RANDOM = new SecureRandom();
 
-	static Fence of(String keyPrefix, LockLease lease, BooleanSupplier applies) {
-		return new Fence(lease.key(), hash(keyPrefix + "{" + lease.key()), RANDOM.nextLong(), lease.fencingToken(),
-				applies, new HashSet<>());
+	static Fence of(String keyPrefix, String key, LockLease lease, BooleanSupplier applies) {
+		return new Fence(key, hash(keyPrefix + "{" + key), RANDOM.nextLong(), lease.fencingToken(), applies,
+				new HashSet<>());
 	}
 
 	private static String hash(String text) {

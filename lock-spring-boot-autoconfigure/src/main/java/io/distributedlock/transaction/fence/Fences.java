@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
@@ -108,22 +109,27 @@ public final class Fences {
 	/**
 	 * Announce the holder of a lease in each database, unless that is done already.
 	 * @param lease the lease
+	 * @param storedKeys the keys under which earlier versions fence the lock
 	 * @param applies whether the transactions of the thread still run under the lease
 	 * @param readOnly whether the locked method declares that it only reads
 	 * @return an action for the end of the locked code, or null
 	 */
-	public @Nullable Runnable announce(LockLease lease, BooleanSupplier applies, boolean readOnly) {
+	public @Nullable Runnable announce(LockLease lease, List<String> storedKeys, BooleanSupplier applies,
+			boolean readOnly) {
 		if (find(lease.key()) != null) {
 			return null;
 		}
-		Fence fence = Fence.of(this.keyPrefix, lease, applies);
-		this.sources.values().forEach((source) -> source.announce(fence, lease));
+		List<Fence> fences = Stream.concat(Stream.of(lease.key()), storedKeys.stream())
+			.distinct()
+			.map((key) -> Fence.of(this.keyPrefix, key, lease, applies))
+			.toList();
+		fences.forEach((fence) -> this.sources.values().forEach((source) -> source.announce(fence, lease)));
 		OfThread thread = this.threads.get();
 		if (thread == null) {
 			thread = new OfThread();
 			this.threads.set(thread);
 		}
-		thread.add(fence);
+		fences.forEach(thread::add);
 		return requireTransaction(thread, lease, readOnly);
 	}
 

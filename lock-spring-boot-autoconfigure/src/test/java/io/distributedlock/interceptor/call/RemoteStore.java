@@ -101,6 +101,11 @@ final class RemoteStore implements LockStore {
 	}
 
 	@Override
+	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
+		return this.locks.transfer(request, successor);
+	}
+
+	@Override
 	public CompletionStage<LockState> inspect(String key) {
 		return later(this.locks.inspect(key));
 	}

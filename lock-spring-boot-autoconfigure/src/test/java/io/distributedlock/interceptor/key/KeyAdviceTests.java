@@ -55,7 +55,7 @@ class KeyAdviceTests {
 		given(invocation.getMethod()).willReturn(METHOD);
 		given(invocation.getThis()).willReturn(new Target());
 		given(invocation.getArguments()).willReturn(new Object[] { a, b });
-		assertThat(parse(key).evaluate(invocation, LockSpec.of("name")))
+		assertThat(parse(key).evaluate(invocation, LockSpec.of("name"), false))
 			.isEqualTo(List.of(LockSpec.of("name").withKey(expected)));
 	}
 

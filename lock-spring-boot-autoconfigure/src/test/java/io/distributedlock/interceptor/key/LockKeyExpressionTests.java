@@ -652,7 +652,7 @@ class LockKeyExpressionTests {
 	}
 
 	private static List<String> keys(LockKeyExpression key, MethodInvocation invocation) {
-		return key.evaluate(invocation, LockSpec.of("name"))
+		return key.evaluate(invocation, LockSpec.of("name"), false)
 			.stream()
 			.flatMap((spec) -> Stream.concat(Stream.of(spec.key()), spec.formerKeys().stream()))
 			.map((whole) -> whole.substring("name::".length()))

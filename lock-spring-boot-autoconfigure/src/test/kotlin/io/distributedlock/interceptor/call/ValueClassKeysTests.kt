@@ -1,0 +1,168 @@
+package io.distributedlock.interceptor.call
+
+import io.distributedlock.DistributedLock
+import io.distributedlock.DuplicateCallException
+import io.distributedlock.LockLease
+import io.distributedlock.LockNotAcquiredException
+import io.distributedlock.LockSpec
+import io.distributedlock.ReleaseOutcome
+import io.distributedlock.testsupport.OwnLog
+import kotlinx.coroutines.runBlocking
+import org.assertj.core.api.Assertions.assertThat
+import org.junit.jupiter.api.AfterEach
+import org.junit.jupiter.api.Test
+import org.junit.jupiter.api.assertThrows
+import java.time.Duration
+
+/**
+ * Keys with value classes. A lock whose key is the `toString()` of the value stands for an earlier version.
+ */
+class ValueClassKeysTests {
+
+	private val log = OwnLog()
+
+	private val instances = TwoInstances()
+
+	private val here = instances.here
+
+	private val there = instances.there
+
+	private val stock: Stock = instances.proxy(Stock())
+
+	private val id = Id(42)
+
+	private val current = LockSpec.of("p", id).withWaitTime(Duration.ZERO)
+
+	private val former = current.withKey("Id(value=42)")
+
+	private val minute = Duration.ofMinutes(1)
+
+	@AfterEach
+	fun stop() {
+		instances.stop()
+		log.close()
+	}
+
+	@Test
+	fun oneValueGivesOneKey() {
+		assertThat(listOf(stock.plain(id), stock.nullable(id), stock.any(listOf(id, id)), stock.any(Nested(id)),
+				stock.nested(Nested(id)), stock.property(Item(id, id)), stock.nullableProperty(Item(id, id)), current.key(),
+				current.withKey(id).key(), "p" + LockSpec.ofKey(id).key())).containsOnly("p::42")
+		assertThat(listOf(stock.joined(Text("a"), id), LockSpec.of("p", Text("a"), id).key())).containsOnly("p::a:42")
+		assertThat(listOf(stock.unsigned(UInt.MAX_VALUE), stock.any(UInt.MAX_VALUE), current.withKey(UInt.MAX_VALUE).key()))
+			.containsOnly("p::-1")
+		assertThat(log.warnings()).isEmpty()
+	}
+
+	@Test
+	fun callsExcludeBothSpellings() {
+		for (held in listOf(former, current.withKey(42))) {
+			there.acquire(held).use {
+				assertThrows<LockNotAcquiredException> { stock.nullable(id) }
+				assertThrows<LockNotAcquiredException> { runBlocking { stock.suspending(id) } }
+				assertThat(here.throttle(current, minute)).isFalse()
+			}
+		}
+		there.acquire(former.withKey("Text(value=a):Id(value=42)")).use {
+			assertThrows<LockNotAcquiredException> { stock.joined(Text("a"), id) }
+		}
+		here.acquire(current.withKey(42)).use { assertThat(stock.nullable(id)).isEqualTo("p::42") }
+		here.acquire(current).use { assertThat(there.tryAcquire(former)).isEmpty() }
+	}
+
+	@Test
+	fun marksKeepTheirKeys() {
+		stock.once("Id(value=42)")
+		assertThrows<DuplicateCallException> { stock.once(id) }
+		stock.once(listOf(Id(7), Text("7")))
+		assertThrows<DuplicateCallException> { stock.once("Id(value=7)") }
+		assertThrows<DuplicateCallException> { stock.once("Text(value=7)") }
+	}
+
+	@Test
+	fun lockTokensPassBetweenVersions() {
+		for ((maker, user) in listOf(former to current, current to former, current to current, current to LockSpec.of("p::42" as String?))) {
+			val token = there.acquire(maker).toLockToken(minute)
+			assertThat(here.tryAcquire(former)).isEmpty()
+			here.extend(user, token, minute)
+			here.execute<_, Exception>(user, token) { here.extend(user, token, minute) }
+			assertThat(here.release(user, token)).isEqualTo(ReleaseOutcome.RELEASED)
+			here.acquire(current).close()
+		}
+	}
+
+	@Test
+	fun contentThatCannotBeAKeyKeepsItsTextWithAWarning() {
+		repeat(2) { assertThat(stock.any(Nested(null))).isEqualTo("p::Nested(id=null)") }
+		assertThat(LockSpec.of("blank", Text("")).key()).isEqualTo("blank::Text(value=)")
+		assertThat(log.warnings()).hasSize(2).allMatch { it.contains("whose content cannot be one key") }
+	}
+
+	@Test
+	fun expressionThatDependsOnTheTextKeepsItWithAWarning() {
+		repeat(2) { assertThat(stock.cut(id)).isEqualTo("p::value=42)") }
+		assertThat(log.warnings().single()).contains("the expression depends on that text")
+	}
+
+	/** The example in `docs/lock-operations.md`. */
+	@Test
+	fun lockOperationsRunALambda() {
+		val locks = here
+		fun close(account: Long): String {
+			val lock = LockSpec.of("account", account).withTtl(Duration.ofSeconds(10))
+			return locks.execute<_, Exception>(lock) { key() }
+		}
+		assertThat(close(7)).isEqualTo("account::7")
+	}
+
+	@JvmInline
+	value class Id(val value: Long)
+
+	@JvmInline
+	value class Text(val value: String)
+
+	@JvmInline
+	value class Nested(val id: Id?)
+
+	class Item(val id: Id, val parent: Id?)
+
+	open class Stock {
+
+		@DistributedLock(name = "p", key = "#id")
+		open fun plain(id: Id) = key()
+
+		@DistributedLock(name = "p", key = "#id", waitTime = "0")
+		open fun nullable(id: Id?) = key()
+
+		@DistributedLock(name = "p", key = "#id", waitTime = "0")
+		open suspend fun suspending(id: Id?) = Unit
+
+		@DistributedLock(name = "p", key = "#id")
+		open fun any(id: Any) = key()
+
+		@DistributedLock(name = "p", key = "#id")
+		open fun nested(id: Nested) = key()
+
+		@DistributedLock(name = "p", key = "#id")
+		open fun unsigned(id: UInt) = key()
+
+		@DistributedLock(name = "p", key = "#item.id")
+		open fun property(item: Item) = key()
+
+		@DistributedLock(name = "p", key = "#item.parent")
+		open fun nullableProperty(item: Item) = key()
+
+		@DistributedLock(name = "p", key = "#tenant + ':' + #id", waitTime = "0")
+		open fun joined(tenant: Any, id: Id?) = key()
+
+		@DistributedLock(name = "p", key = "(':' + #id).substring(4)")
+		open fun cut(id: Id?) = key()
+
+		@DistributedLock(name = "p", key = "#id", onceFor = "1m")
+		open fun once(id: Any) = Unit
+
+	}
+
+}
+
+private fun key() = LockLease.current().get().key()
