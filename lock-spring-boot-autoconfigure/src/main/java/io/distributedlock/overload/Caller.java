@@ -24,10 +24,18 @@ interface Caller {
 	long waitTime();
 
 	/**
-	 * Return whether the caller gets an exception if its lock is busy. Otherwise its work
-	 * may be left undone without anybody noticing.
+	 * Return whether the wait time is no longer than another one. A call with several
+	 * keys has a little less time for each further key, so a tenth more is tolerated.
 	 */
-	boolean failsLoudly();
+	default boolean waitsAtMost(long other) {
+		return waitTime() - waitTime() / 10 <= other;
+	}
+
+	/**
+	 * Return the obstacles for which the caller may be refused without losing work in
+	 * silence. Only on its own thread.
+	 */
+	Set<Obstacle> permittedRefusals();
 
 	/**
 	 * End the wait, unless the lock may be free and the reply of the store is still due.

@@ -1,11 +1,12 @@
 package io.distributedlock.overload;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.Collections;
+import java.util.Deque;
 import java.util.EnumSet;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
-import java.util.List;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 
@@ -13,24 +14,13 @@ import io.distributedlock.watch.Obstacle;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The threads of the web server that wait for locks, and the rule that decides which of
- * them may be refused. Times are those of the monotonic clock.
+ * The threads of the web server that wait for locks. They are a crowd while they occupy
+ * half of all threads. Times are those of the monotonic clock.
  * <p>
- * The rule predicts nothing, because a burst or a failover looks like an overload until
- * it ends. A caller may be refused only after one of these has happened:
- * <ul>
- * <li>Callers before it have {@link Timeouts timed out} for the same cause. Either they
- * were many, or the server's queue is growing.
- * <li>A request has waited for a thread for longer than the caller's wait time, and the
- * server's queue is growing. The caller might still get its lock, so this holds only if
- * it {@link Caller#failsLoudly fails loudly}.
- * </ul>
- * Refusals hide whether the queue would still grow, and clients that try again at once
- * look like an overload. So a growing queue permits only one round of refusals. The next
- * round begins if the queue grows again, without waiting for a whole wait time.
- * <p>
- * The callers that may be refused share half of the threads as {@link Seats}, in the
- * order of their arrival. Only those without a seat are refused.
+ * A burst or a failover looks like an overload until it ends, so a caller may be refused
+ * only after a whole wait time has proved too short: either many callers have
+ * {@link Timeouts timed out} for the same cause, or the {@link RequestQueue} grows and
+ * its requests wait that long for a thread.
  */
 final class Crowd {
 
@@ -38,87 +28,59 @@ final class Crowd {
 	 * For how long the waiters must be few until the crowd is over. Waiters that have
 	 * arrived together also leave together, for a moment.
 	 */
-	private static final long CALM = Duration.ofSeconds(1).toNanos();
+	private static final long END_DELAY = Duration.ofSeconds(1).toNanos();
+
+	private final int halfOfThreads;
 
 	/**
-	 * The server is backed up if a request waits this long for a thread.
+	 * The callers in the order of their arrival, with their
+	 * {@link Caller#permittedRefusals()}.
 	 */
-	private static final long BACKED_UP = Duration.ofMillis(400).toNanos();
-
-	/**
-	 * For how long a round of refusals goes on when the server is no longer backed up.
-	 */
-	private static final long ROUND = Duration.ofSeconds(2).toNanos();
-
-	private final int half;
-
-	private final int manyTimeouts;
-
-	private final Set<Caller> callers = new LinkedHashSet<>();
+	private final Map<Caller, Set<Obstacle>> callers = new LinkedHashMap<>();
 
 	private final Timeouts timeouts;
 
-	private final QueueTrend trend = new QueueTrend();
+	private final RequestQueue queue;
 
-	private Seats seats;
-
-	private boolean reviewed;
-
-	private boolean anyRefused;
+	private volatile State state = State.NO_CROWD;
 
 	private long lastCrowdedAt;
 
-	private long delay;
-
-	private boolean fallingBehind;
-
-	private long roundEnd;
-
 	/**
-	 * The longest wait time of the callers that were refused for a busy lock. It returns
-	 * to 0 when none was for that long.
+	 * Since when the server has been backed up without a warning.
 	 */
-	private long refusedWaitTime;
-
-	private long lastRefusedAsBusyAt;
-
-	/**
-	 * Since when the server has been backed up by a crowd of which nobody was refused.
-	 */
-	private long toleratedSince;
+	private long backedUpSince;
 
 	Crowd(int threads, long now) {
-		this.half = Math.max(threads / 2, 1);
-		this.manyTimeouts = Math.max(threads / 4, 1);
-		this.timeouts = new Timeouts(threads);
-		this.seats = new Seats(this.half);
-		this.roundEnd = now;
+		this.halfOfThreads = Math.max(threads / 2, 1);
+		this.timeouts = new Timeouts(threads, now);
+		this.queue = new RequestQueue(now);
+	}
+
+	boolean exists() {
+		return this.state != State.NO_CROWD;
+	}
+
+	synchronized boolean contains(Caller caller) {
+		return this.callers.containsKey(caller);
 	}
 
 	/**
 	 * Add a caller that begins to wait.
+	 * @param permitted the obstacles for which it may ever be refused
 	 * @return whether a crowd begins, which must be {@link #review reviewed} from now on
 	 */
-	synchronized boolean add(Caller caller, long now) {
-		this.callers.add(caller);
+	synchronized boolean add(Caller caller, Set<Obstacle> permitted, long now) {
+		this.callers.put(caller, permitted);
 		this.timeouts.waits(caller);
-		seat(caller, now);
-		if (this.callers.size() < this.half) {
+		if (exists() || this.callers.size() < this.halfOfThreads) {
 			return false;
 		}
+		this.state = State.CROWDED;
 		this.lastCrowdedAt = now;
-		if (this.reviewed) {
-			return false;
-		}
-		this.reviewed = true;
-		this.anyRefused = false;
-		this.trend.restart(now);
-		this.toleratedSince = now;
+		this.backedUpSince = now;
+		this.queue.restart(now);
 		return true;
-	}
-
-	synchronized boolean contains(Caller caller) {
-		return this.callers.contains(caller);
 	}
 
 	/**
@@ -126,8 +88,10 @@ final class Crowd {
 	 * @param obstacle what has kept it from its lock, or null if that was granted
 	 */
 	synchronized void remove(Caller caller, @Nullable Obstacle obstacle, long now) {
+		if (this.callers.size() >= this.halfOfThreads) {
+			this.lastCrowdedAt = now;
+		}
 		this.callers.remove(caller);
-		this.seats.remove(caller);
 		if (obstacle != null) {
 			this.timeouts.failed(caller, obstacle, now);
 		}
@@ -139,70 +103,48 @@ final class Crowd {
 	/**
 	 * Take note of the server's queue, and end the crowd if it has dispersed.
 	 * @param delay for how long a request has been waiting for a thread
-	 * @param queued how many requests are waiting
-	 * @param hidden whether more requests may wait where they cannot be counted
 	 * @return whether the crowd lasts
 	 */
-	synchronized boolean review(long now, long delay, int queued, boolean hidden) {
+	synchronized boolean review(ServerThreads threads, long delay, long now) {
 		this.timeouts.update(now);
-		if (this.callers.size() >= this.half) {
-			this.lastCrowdedAt = now;
+		this.queue.update(threads.queued(), threads.hidesRequests(), delay, now);
+		if (!this.queue.isBackedUp()) {
+			this.backedUpSince = now;
 		}
-		if (delay < BACKED_UP) {
-			this.toleratedSince = now;
+		if (this.callers.size() < this.halfOfThreads && now - this.lastCrowdedAt >= END_DELAY
+				&& !this.queue.hasRecentRefusals()) {
+			this.state = State.NO_CROWD;
 		}
-		long sinceRound = now - this.roundEnd;
-		if (now - this.lastRefusedAsBusyAt >= Math.max(this.refusedWaitTime, ROUND)) {
-			this.refusedWaitTime = 0;
-		}
-		this.reviewed = now - this.lastCrowdedAt < CALM || sinceRound < 0 || this.refusedWaitTime > 0;
-		if (sinceRound < 0) {
-			this.trend.restart(now);
-		}
-		// If the growth cannot be seen, the delay alone must do
-		boolean growing = this.trend.add(queued, now) || (hidden
-				&& (this.refusedWaitTime > 0 || this.callers.stream().allMatch((each) -> delay > each.waitTime())));
-		this.delay = delay;
-		this.fallingBehind = this.reviewed && growing && Math.min(delay, sinceRound) >= BACKED_UP;
-		this.seats = new Seats(this.half);
-		this.callers.forEach((caller) -> seat(caller, now));
-		return this.reviewed;
-	}
-
-	private void seat(Caller caller, long now) {
-		if (this.reviewed && !groundsToRefuse(caller, now).isEmpty()) {
-			this.seats.add(caller);
-		}
+		return exists();
 	}
 
 	/**
-	 * Return the callers that may be refused and have no seat, the latest first.
+	 * Return the callers to refuse, the latest first. Of those that may be refused, the
+	 * earliest keep up to half of the threads. One key gets at most half of what the
+	 * others leave, which keeps its lock busy and leaves room for further keys.
 	 */
-	synchronized List<Caller> surplus() {
-		return this.seats.surplus();
-	}
-
-	/**
-	 * Return the obstacles for which a caller may be refused.
-	 */
-	synchronized Set<Obstacle> groundsToRefuse(Caller caller, long now) {
-		boolean inRound = isInRound(now);
-		Set<Obstacle> grounds = EnumSet.noneOf(Obstacle.class);
-		for (Obstacle obstacle : Obstacle.values()) {
-			if ((inRound || this.timeouts.count(obstacle) >= this.manyTimeouts)
-					&& this.timeouts.precede(caller, obstacle)) {
-				grounds.add(obstacle);
+	synchronized Deque<Surplus> surplus(long now) {
+		Deque<Surplus> surplus = new ArrayDeque<>();
+		Map<String, Integer> keptByKey = new HashMap<>();
+		int free = this.halfOfThreads;
+		for (Map.Entry<Caller, Set<Obstacle>> each : this.callers.entrySet()) {
+			Caller caller = each.getKey();
+			Set<Obstacle> obstacles = EnumSet.noneOf(Obstacle.class);
+			for (Obstacle obstacle : each.getValue()) {
+				if (this.timeouts.areManyBefore(caller, obstacle)
+						|| (obstacle == Obstacle.BUSY_LOCK && this.queue.permitsRefusal(caller, now))) {
+					obstacles.add(obstacle);
+				}
+			}
+			if (!obstacles.isEmpty() && keptByKey.getOrDefault(caller.key(), 0) < free) {
+				keptByKey.merge(caller.key(), 1, Integer::sum);
+				free--;
+			}
+			else if (!obstacles.isEmpty()) {
+				surplus.addFirst(new Surplus(caller, obstacles));
 			}
 		}
-		if (inRound && caller.failsLoudly()
-				&& (this.delay > caller.waitTime() || Timeouts.covers(this.refusedWaitTime, caller))) {
-			grounds.add(Obstacle.BUSY_LOCK);
-		}
-		return grounds;
-	}
-
-	private boolean isInRound(long now) {
-		return this.fallingBehind || now - this.roundEnd < 0;
+		return surplus;
 	}
 
 	/**
@@ -211,38 +153,49 @@ final class Crowd {
 	 */
 	synchronized boolean refused(Caller caller, Obstacle obstacle, long now) {
 		this.lastCrowdedAt = now;
-		this.toleratedSince = now;
-		if (isInRound(now) && this.delay >= BACKED_UP) {
-			this.roundEnd = now + ROUND;
-		}
 		if (obstacle == Obstacle.BUSY_LOCK) {
-			this.lastRefusedAsBusyAt = now;
-			this.refusedWaitTime = Math.max(this.refusedWaitTime, caller.waitTime());
+			this.queue.refused(caller, now);
 		}
-		boolean first = !this.anyRefused;
-		this.anyRefused = true;
+		boolean first = this.state == State.CROWDED;
+		if (first) {
+			this.state = State.REFUSING;
+		}
 		return first;
 	}
 
 	/**
-	 * Find out whether waiters have backed up the server for a whole wait time, without
-	 * being refused. The next result needs another wait time.
+	 * Find out whether waiters have backed up the server for a whole wait time, in spite
+	 * of any refusals. The next result needs another wait time.
 	 * @return the key for which most of them wait, or null if they have not
 	 */
-	synchronized @Nullable String takeToleratedKey(long now) {
-		long tolerated = now - this.toleratedSince;
-		if (tolerated < CALM) {
-			return null;
-		}
+	synchronized @Nullable String takeKeyToWarnOf(long now) {
+		long backedUpFor = now - this.backedUpSince;
 		Map<String, Integer> byKey = new HashMap<>();
-		this.callers.stream()
-			.filter((each) -> tolerated >= each.waitTime())
+		this.callers.keySet()
+			.stream()
+			.filter((each) -> backedUpFor >= Math.max(each.waitTime(), END_DELAY))
 			.forEach((each) -> byKey.merge(each.key(), 1, Integer::sum));
-		if (byKey.values().stream().mapToInt(Integer::intValue).sum() < this.half) {
+		if (byKey.values().stream().mapToInt(Integer::intValue).sum() < this.halfOfThreads) {
 			return null;
 		}
-		this.toleratedSince = now;
+		this.backedUpSince = now;
 		return Collections.max(byKey.entrySet(), Map.Entry.comparingByValue()).getKey();
+	}
+
+	/**
+	 * A caller to refuse.
+	 *
+	 * @param caller the caller
+	 * @param obstacles it may go on waiting unless one of these keeps it from its lock
+	 */
+	record Surplus(Caller caller, Set<Obstacle> obstacles) {
+
+	}
+
+	private enum State {
+
+		NO_CROWD, CROWDED, REFUSING
+
 	}
 
 }

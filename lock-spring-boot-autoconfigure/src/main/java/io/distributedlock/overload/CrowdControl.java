@@ -1,12 +1,14 @@
 package io.distributedlock.overload;
 
 import java.time.Duration;
-import java.util.List;
+import java.util.Collection;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
 import io.distributedlock.LockException;
 import io.distributedlock.internal.Warnings;
+import io.distributedlock.overload.Crowd.Surplus;
 import io.distributedlock.watch.Obstacle;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -20,6 +22,13 @@ import org.jspecify.annotations.Nullable;
 final class CrowdControl {
 
 	static final Duration REVIEW_INTERVAL = Duration.ofMillis(100);
+
+	/**
+	 * The share of the threads that one review frees from waiters for busy locks. A few
+	 * are enough: the requests that get these threads are refused on arrival, and the
+	 * older waiters keep their places.
+	 */
+	private static final double BUSY_SHARE_PER_REVIEW = 0.05;
 
 	private static final Log logger = LogFactory.getLog(ThreadGuard.class);
 
@@ -61,7 +70,9 @@ final class CrowdControl {
 			return false;
 		}
 		long now = this.clock.getAsLong();
-		if (this.crowd.add(caller, now)) {
+		// Asking the caller is slow, and those that came before the crowd may all stay
+		Set<Obstacle> permitted = this.crowd.exists() ? caller.permittedRefusals() : Set.of();
+		if (this.crowd.add(caller, permitted, now)) {
 			this.later.execute(this::review);
 		}
 		freeThreads(1, now);
@@ -79,16 +90,17 @@ final class CrowdControl {
 	private void review() {
 		long now = this.clock.getAsLong();
 		long delay = this.threads.measureDelay();
-		if (!this.crowd.review(now, delay, this.threads.queued(), this.threads.hidesRequests())) {
+		if (!this.crowd.review(this.threads, delay, now)) {
 			return;
 		}
 		this.later.execute(this::review);
 		freeThreads(this.threads.size(), now);
-		String key = this.crowd.takeToleratedKey(now);
+		String key = this.crowd.takeKeyToWarnOf(now);
 		if (key != null) {
 			this.warnings.warn(logger,
 					("Waiters fill the %d threads of the web server, and other requests have waited %d ms for a thread. "
-							+ "Most of them want lock '%s'. They are not refused, because they may still get it. "
+							+ "Most of them want lock '%s'. They are not refused, because they may still get it, "
+							+ "or would lose their work without an exception. "
 							+ "To keep threads free, set 'maxWaiters' for that lock.")
 						.formatted(this.threads.size(), Duration.ofNanos(delay).toMillis(),
 								LockException.printable(key)),
@@ -97,11 +109,11 @@ final class CrowdControl {
 	}
 
 	private void freeThreads(int limit, long now) {
-		List<Caller> surplus = this.crowd.surplus();
-		if (surplus.isEmpty()) {
+		int queued = this.crowd.exists() ? this.threads.queued() : 0;
+		if (queued == 0) {
 			return;
 		}
-		int queued = this.threads.queued();
+		Collection<Surplus> surplus = this.crowd.surplus(now);
 		int needed = Math.min(queued, limit);
 		// In an outage, callers can arrive so fast that even their wait for a reply uses
 		// up the threads
@@ -111,22 +123,21 @@ final class CrowdControl {
 	}
 
 	/**
-	 * Refuse some callers. Of those with a busy lock, a few are enough: the requests that
-	 * get their threads are refused on arrival, and the older waiters keep their places.
+	 * Refuse some callers.
 	 * @return how many were refused
 	 */
-	private int refuse(List<Caller> surplus, int needed, boolean urgent, long now) {
+	private int refuse(Collection<Surplus> surplus, int needed, boolean urgent, long now) {
 		int refused = 0;
 		int busy = 0;
-		for (Caller each : surplus) {
-			if (refused >= needed || busy > this.threads.size() / 20) {
+		for (Surplus each : surplus) {
+			if (refused >= needed || busy > this.threads.size() * BUSY_SHARE_PER_REVIEW) {
 				break;
 			}
-			Obstacle obstacle = each.refuse(this.crowd.groundsToRefuse(each, now), urgent);
+			Obstacle obstacle = each.caller().refuse(each.obstacles(), urgent);
 			if (obstacle != null) {
 				refused++;
 				busy += (obstacle == Obstacle.BUSY_LOCK) ? 1 : 0;
-				report(each, obstacle, now);
+				report(each.caller(), obstacle, now);
 			}
 		}
 		return refused;

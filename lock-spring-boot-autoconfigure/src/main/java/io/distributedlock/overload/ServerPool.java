@@ -25,10 +25,14 @@ import org.springframework.util.ReflectionUtils;
  * @param size the highest number of threads
  * @param queued counts the tasks for which there is no thread
  * @param countable up to how many requests the pool knows of all of them
- * @param passes how often a request on a new connection passes through the queue. Jetty
- * also opens the connection on a thread of the pool
  */
-record ServerPool(Executor executor, int size, IntSupplier queued, int countable, int passes) {
+record ServerPool(Executor executor, int size, IntSupplier queued, int countable) {
+
+	/**
+	 * The share of Tomcat's connections that are assumed to carry a request when it has
+	 * reached its limit and accepts no more.
+	 */
+	private static final double ACTIVE_CONNECTIONS = 0.95;
 
 	private static final String TOMCAT = "getTomcat.getConnector.getProtocolHandler.";
 
@@ -54,16 +58,14 @@ record ServerPool(Executor executor, int size, IntSupplier queued, int countable
 				&& size > 0)) {
 			return null;
 		}
-		int passes = (call(server, "getServer") != null) ? 2 : 1;
 		Semaphore permits = permits(executor);
 		if (permits != null) {
 			// Jetty's selector needs a permit, too, so requests wait for it unnoticed
-			return new ServerPool(executor, size, permits::getQueueLength, 0, passes);
+			return new ServerPool(executor, size, permits::getQueueLength, 0);
 		}
-		// Tomcat accepts no connections beyond its limit, of which a few are idle
 		int countable = (find(server, List.of(TOMCAT + "getMaxConnections")) instanceof Integer limit && limit > 0)
-				? limit - limit / 20 : Integer.MAX_VALUE;
-		return new ServerPool(executor, size, queue(executor, size), countable, passes);
+				? (int) (limit * ACTIVE_CONNECTIONS) : Integer.MAX_VALUE;
+		return new ServerPool(executor, size, queue(executor, size), countable);
 	}
 
 	/**

@@ -3,7 +3,6 @@ package io.distributedlock.overload;
 import java.util.Deque;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 
 import org.jspecify.annotations.Nullable;
@@ -11,22 +10,28 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tells which threads serve web requests, and how requests queue for them.
  * <p>
- * No server says for how long its requests wait, so trials measure that: empty tasks that
- * queue in the pool like requests. The longer the delay, the rarer they are, so only a
- * few are queued at a time.
+ * No server says for how long its requests wait, so probes measure that: empty tasks that
+ * queue in the pool like requests.
  */
 final class ServerThreads {
+
+	/**
+	 * How many probes are sent while one of them waits. The longer the delay, the rarer
+	 * they are, so only a few are queued at a time.
+	 */
+	private static final int PROBES_PER_DELAY = 8;
 
 	private final ServerPool pool;
 
 	private final LongSupplier clock;
 
-	private final Deque<Trial> trials = new ConcurrentLinkedDeque<>();
-
-	private final AtomicInteger queuedTrials = new AtomicInteger();
+	/**
+	 * When the probes that wait for a thread were sent.
+	 */
+	private final Deque<Long> probes = new ConcurrentLinkedDeque<>();
 
 	/**
-	 * The name of the pool's threads without their number. Null until a trial has run.
+	 * The name of the pool's threads without their number. Null until a probe has run.
 	 */
 	private volatile @Nullable String prefix;
 
@@ -36,7 +41,7 @@ final class ServerThreads {
 		this.pool = pool;
 		this.clock = clock;
 		this.lastEmptyAt = clock.getAsLong();
-		beginTrial(this.lastEmptyAt);
+		sendProbe(this.lastEmptyAt);
 	}
 
 	int size() {
@@ -52,26 +57,25 @@ final class ServerThreads {
 	 * Return how many requests wait for a thread.
 	 */
 	int queued() {
-		return Math.max(this.pool.queued().getAsInt() - this.queuedTrials.get(), 0);
+		return Math.max(this.pool.queued().getAsInt() - this.probes.size(), 0);
 	}
 
 	/**
-	 * Return for how long a request has been waiting for a thread, at least, and begin
-	 * the next trial if it is due. Must be called at short intervals, by one thread at a
+	 * Return for how long a request has been waiting for a thread, at least, and send the
+	 * next probe if it is due. Must be called at short intervals, by one thread at a
 	 * time.
 	 */
 	long measureDelay() {
 		long now = this.clock.getAsLong();
-		this.trials.forEach((trial) -> trial.resume(now));
 		if (queued() == 0) {
 			this.lastEmptyAt = now;
 			return 0;
 		}
-		Trial oldest = this.trials.peekFirst();
-		Trial latest = this.trials.peekLast();
-		long age = (oldest != null) ? now - oldest.queuedAt : 0;
-		if (latest == null || now - latest.queuedAt >= age / 8) {
-			beginTrial(now);
+		Long oldest = this.probes.peekFirst();
+		Long latest = this.probes.peekLast();
+		long age = (oldest != null) ? now - oldest : 0;
+		if (latest == null || now - latest >= age / PROBES_PER_DELAY) {
+			sendProbe(now);
 		}
 		return Math.min(age, now - this.lastEmptyAt);
 	}
@@ -83,66 +87,21 @@ final class ServerThreads {
 		return queued() + size() >= this.pool.countable();
 	}
 
-	private void beginTrial(long now) {
-		Trial trial = new Trial(now);
-		this.trials.add(trial);
-		submit(trial);
-	}
-
-	private void submit(Trial trial) {
-		this.queuedTrials.incrementAndGet();
+	private void sendProbe(long now) {
+		this.probes.add(now);
 		try {
-			this.pool.executor().execute(trial);
+			this.pool.executor().execute(() -> {
+				if (this.prefix == null) {
+					String name = Thread.currentThread().getName().replaceFirst("\\d+$", "");
+					this.prefix = name.isEmpty() ? null : name;
+				}
+				this.probes.remove(now);
+			});
 		}
 		catch (RejectedExecutionException ex) {
 			// The server stops, or limits its queue and so the delay
-			this.queuedTrials.decrementAndGet();
-			this.trials.remove(trial);
+			this.probes.remove(now);
 		}
-	}
-
-	private final class Trial implements Runnable {
-
-		private long queuedAt;
-
-		private int passes;
-
-		private volatile @Nullable Long pausedAt;
-
-		private Trial(long queuedAt) {
-			this.queuedAt = queuedAt;
-		}
-
-		@Override
-		public void run() {
-			ServerThreads threads = ServerThreads.this;
-			if (threads.prefix == null) {
-				String name = Thread.currentThread().getName().replaceFirst("\\d+$", "");
-				threads.prefix = name.isEmpty() ? null : name;
-			}
-			threads.queuedTrials.decrementAndGet();
-			this.passes++;
-			if (this.passes < threads.pool.passes()) {
-				this.pausedAt = threads.clock.getAsLong();
-			}
-			else {
-				threads.trials.remove(this);
-			}
-		}
-
-		/**
-		 * Queue up for the next pass. Had the trial done so at once, it would have
-		 * overtaken the requests whose connections were opened just before it.
-		 */
-		void resume(long now) {
-			Long since = this.pausedAt;
-			if (since != null) {
-				this.pausedAt = null;
-				this.queuedAt += now - since;
-				submit(this);
-			}
-		}
-
 	}
 
 }

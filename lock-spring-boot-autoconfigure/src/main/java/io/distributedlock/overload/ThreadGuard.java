@@ -5,7 +5,6 @@ import java.util.concurrent.atomic.LongAdder;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockFailureHandler;
-import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.watch.LockView;
@@ -20,9 +19,9 @@ import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.context.ApplicationContext;
 
 /**
- * Refuses surplus callers while waiters occupy the threads of a web server that is
- * falling behind. {@link Crowd} has the rule. One guard serves all locks of an
- * application, as they share the threads.
+ * Refuses surplus callers while waiters use up the threads of a web server. This class
+ * decides who may be refused, {@link Crowd} decides when, and {@link CrowdControl} does
+ * it. One guard serves all locks of an application, as they share the threads.
  *
  * @since 0.1.0
  * @hidden
@@ -33,6 +32,11 @@ public final class ThreadGuard {
 	private static final Log logger = LogFactory.getLog(ThreadGuard.class);
 
 	private static final String REASON = "waiters crowd the threads of the web server ('distributed-lock.web.thread-guard')";
+
+	/**
+	 * The class through which Spring calls the synchronizations of a transaction.
+	 */
+	private static final String SYNCHRONIZATIONS = "org.springframework.transaction.support.TransactionSynchronizationUtils";
 
 	private final LongAdder refusals = new LongAdder();
 
@@ -87,18 +91,16 @@ public final class ThreadGuard {
 		if (current == null || !current.appliesTo(Thread.currentThread())) {
 			return;
 		}
-		WaitingRequest request = new WaitingRequest(waiting, view, failsLoudly(waiting));
+		WaitingRequest request = new WaitingRequest(waiting, view, throwsIfBusy(waiting));
 		if (current.enter(request)) {
 			waiting.whenEnded(() -> current.leave(request, waiting.obstacle()));
 		}
 	}
 
-	private boolean failsLoudly(Waiting waiting) {
+	private boolean throwsIfBusy(Waiting waiting) {
 		LockedSection section = LockedSection.current();
 		boolean handled = this.failureHandler && section != null && section.invocation() != null;
-		// Lock.lock() would only try again
-		boolean endless = LockSpec.MAX_DURATION.equals(waiting.spec().waitTime());
-		return !waiting.spec().isOptional() && !handled && !endless;
+		return !waiting.spec().isOptional() && !handled;
 	}
 
 	/**
@@ -109,7 +111,7 @@ public final class ThreadGuard {
 		return this.refusals.sum();
 	}
 
-	private record WaitingRequest(Waiting waiting, LockView view, boolean failsLoudly) implements Caller {
+	private record WaitingRequest(Waiting waiting, LockView view, boolean throwsIfBusy) implements Caller {
 
 		@Override
 		public String key() {
@@ -124,6 +126,20 @@ public final class ThreadGuard {
 		@Override
 		public long waitTime() {
 			return this.waiting.remaining(startedAt());
+		}
+
+		/**
+		 * Spring only logs the exception of a listener while a transaction completes. Its
+		 * flags do not show that state if the listener has begun another transaction, but
+		 * the stack does.
+		 */
+		@Override
+		public Set<Obstacle> permittedRefusals() {
+			if (StackWalker.getInstance()
+				.walk((frames) -> frames.anyMatch((frame) -> frame.getClassName().equals(SYNCHRONIZATIONS)))) {
+				return Set.of();
+			}
+			return this.throwsIfBusy ? Set.of(Obstacle.values()) : Set.of(Obstacle.OUTAGE);
 		}
 
 		@Override

@@ -135,7 +135,7 @@ class CrowdControlTests {
 	@ParameterizedTest
 	@CsvSource({ "1,75,3000", "1,50,4500", "1,100,3000", "4,250,4000" })
 	void failoverThatTimesOutAStableQueueCostsNoFurtherCalls(int keys, int work, int pause) {
-		Counts counts = server(40).closedLoop(0, 30_000, 70, 5, new Call("stock", keys, work, WAIT, false))
+		Counts counts = server(40).closedLoop(0, 30_000, 70, 5, new Call("stock", keys, work, WAIT, true))
 			.outage(6_000, 6_000 + pause)
 			.runUntil(40_000);
 		assertThat(counts.timedOut).isGreaterThanOrEqualTo(10);
@@ -149,17 +149,42 @@ class CrowdControlTests {
 		assertThat(server.runUntil(29_999).longestWaitForThread).isLessThanOrEqualTo(PROMPT);
 	}
 
-	@Test
-	void callersThatWouldSkipAreNotRefusedWhileTheyGetTheirLock(CapturedOutput output) {
-		Counts counts = server(40).openLoop(0, 30_000, 25, hot(100, false)).runUntil(30_000);
+	/**
+	 * With 100 ms of work, all callers get their lock. With 500 ms, many time out.
+	 */
+	@ParameterizedTest
+	@ValueSource(ints = { 100, 500 })
+	void callersThatWouldSkipAreNotRefusedForABusyLock(int work, CapturedOutput output) {
+		Counts counts = server(40).openLoop(0, 30_000, 25, hot(work, false)).runUntil(30_000);
 		assertThat(counts.longestWaitForThread).isGreaterThan(2 * WAIT);
 		assertThat(counts.refused).isZero();
 		assertThat(output).contains("'maxWaiters'");
 	}
 
 	@Test
+	void callersThatWouldSkipCauseTheWarningWhileOthersAreRefused(CapturedOutput output) {
+		SimulatedServer server = server(40).openLoop(0, 60_000, 10, hot(500, false))
+			.openLoop(0, 60_000, 10, hot(500, true));
+		assertThat(server.runUntil(60_000).refused).isPositive();
+		assertThat(output).contains("'maxWaiters'");
+	}
+
+	@Test
+	void importSkipsNoMoreItemsBehindASlowOneThanWithoutTheGuard() {
+		assertThat(importBehindASlowItem(true)).usingRecursiveComparison().isEqualTo(importBehindASlowItem(false));
+	}
+
+	private static Counts importBehindASlowItem(boolean guarded) {
+		Counts counts = new SimulatedServer(40, guarded, 1).burst(0, 1, hot(7_000, false))
+			.closedLoop(100, 30_000, 60, 20, hot(20, false))
+			.runUntil(40_000);
+		assertThat(counts.timedOut).isPositive();
+		return counts;
+	}
+
+	@Test
 	void importIsNotBlamedForTheTimeoutsOfOthers() {
-		SimulatedServer server = server(40).closedLoop(0, 30_000, 60, 5, hot(50, false))
+		SimulatedServer server = server(40).closedLoop(0, 30_000, 60, 5, hot(50, true))
 			.openLoop(0, 30_000, 20, new Call("hot", 1, 50, 100, true))
 			.burst(0, 1, new Call("report", 1, 60_000, WAIT, true))
 			.openLoop(0, 30_000, 0.5, new Call("report", 1, 10, WAIT, true));
@@ -170,8 +195,8 @@ class CrowdControlTests {
 
 	@ParameterizedTest
 	@ValueSource(booleans = { true, false })
-	void importIsSkippedOnlyUntilTheCauseOfTheTimeoutsHasGone(boolean outage) {
-		SimulatedServer server = server(40).closedLoop(100, 30_000, 60, 20, hot(20, false));
+	void importIsRefusedOnlyUntilTheCauseOfTheTimeoutsHasGone(boolean outage) {
+		SimulatedServer server = server(40).closedLoop(100, 30_000, 60, 20, hot(20, !outage));
 		if (outage) {
 			server.outage(0, 7_000);
 		}
@@ -188,11 +213,11 @@ class CrowdControlTests {
 	 */
 	@ParameterizedTest
 	@Tag("full")
-	@CsvSource({ "200,1,80,50,true,10000", "200,1,80,50,false,10000", "200,1,100,20,true,15500",
-			"200,1,500,20,true,7000", "40,1,25,100,true,13000", "200,10,400,100,true,9000" })
-	void hotKeysLeaveThreadsFreeAndKeepTheirLocksBusy(int threads, int keys, int rate, int work, boolean loud,
-			int recovery, CapturedOutput output) {
-		Call call = new Call("hot", keys, work, WAIT, loud);
+	@CsvSource({ "200,1,80,50,10000", "200,1,100,20,15500", "200,1,500,20,7000", "40,1,25,100,13000",
+			"200,10,400,100,9000" })
+	void hotKeysLeaveThreadsFreeAndKeepTheirLocksBusy(int threads, int keys, int rate, int work, int recovery,
+			CapturedOutput output) {
+		Call call = new Call("hot", keys, work, WAIT, true);
 		SimulatedServer server = server(threads).openLoop(0, recovery + 15_000, rate, call);
 		server.runUntil(recovery);
 		assertRecovered(server.runUntil(recovery + 15_000), 15 * call.capacity());
@@ -213,8 +238,7 @@ class CrowdControlTests {
 			int threads = random.nextBoolean() ? 40 : 200;
 			int keys = 1 + random.nextInt(3);
 			int work = (int) (random.nextDouble(0.5, 4) * WAIT * keys / threads);
-			boolean timeouts = work * threads > 2.5 * WAIT * keys;
-			Call call = new Call("hot", keys, work, WAIT, !timeouts || random.nextBoolean());
+			Call call = new Call("hot", keys, work, WAIT, true);
 			double rate = Math.max(call.capacity(), threads * 1000.0 / WAIT) * random.nextDouble(2.5, 8);
 			long recovery = (long) (1000 * threads / (rate - call.capacity())) + 5 * WAIT / 2;
 			SimulatedServer server = new SimulatedServer(threads, true, seed).openLoop(0, recovery + 30_000, rate, call)

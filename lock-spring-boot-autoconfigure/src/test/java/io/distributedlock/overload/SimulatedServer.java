@@ -22,8 +22,8 @@ import static org.assertj.core.api.Assertions.assertThat;
  * {@link CrowdControl}. All times are milliseconds. A probe, which needs no lock, arrives
  * every 100 ms.
  * <p>
- * Each refusal is checked: a request must be waiting for the thread, and a caller that
- * does not fail loudly must follow a time-out for the same cause.
+ * Each refusal is checked: a request must be waiting for the thread, a caller with a busy
+ * lock must get an exception, and an outage must have made a caller time out.
  */
 final class SimulatedServer {
 
@@ -34,8 +34,6 @@ final class SimulatedServer {
 	 */
 	private static final int RESPONSE_TIMEOUT = 2_000;
 
-	private static final String STORE = "the store";
-
 	private final Queue<Event> events = new PriorityQueue<>(
 			Comparator.comparingLong(Event::time).thenComparingLong(Event::number));
 
@@ -44,8 +42,6 @@ final class SimulatedServer {
 	private final Queue<Runnable> unaccepted = new ArrayDeque<>();
 
 	private final Map<String, Lock> locks = new HashMap<>();
-
-	private final Map<String, Long> lastTimeouts = new HashMap<>();
 
 	private final int threads;
 
@@ -65,11 +61,13 @@ final class SimulatedServer {
 
 	private long pausedAt = -1;
 
+	private @Nullable Long lastOutageTimeout;
+
 	SimulatedServer(int threads, boolean guarded, long seed) {
 		this.threads = threads;
 		this.random = new Random(seed);
 		ServerPool pool = new ServerPool(this.queue::add, threads, () -> this.queue.size() + this.busy - threads,
-				MAX_CONNECTIONS - 400, 1);
+				MAX_CONNECTIONS - 400);
 		this.control = guarded ? new CrowdControl(pool, () -> nanos(this.now),
 				(review) -> at(this.now + CrowdControl.REVIEW_INTERVAL.toMillis(), review), () -> this.counts.refused++)
 				: null;
@@ -302,13 +300,11 @@ final class SimulatedServer {
 			if (!this.ended) {
 				Obstacle obstacle = lock().held ? Obstacle.BUSY_LOCK : Obstacle.OUTAGE;
 				this.server.counts.timedOut++;
-				this.server.lastTimeouts.put(cause(obstacle), this.server.now);
+				if (obstacle == Obstacle.OUTAGE) {
+					this.server.lastOutageTimeout = this.server.now;
+				}
 				fail(obstacle);
 			}
-		}
-
-		private String cause(Obstacle obstacle) {
-			return (obstacle == Obstacle.OUTAGE) ? STORE : this.key;
 		}
 
 		@Override
@@ -325,8 +321,9 @@ final class SimulatedServer {
 			if (this.server.busy + this.server.queuedRequests <= this.server.threads) {
 				throw new AssertionError("A caller was refused with threads to spare, at " + now);
 			}
-			if (!this.call.loud() || unavailable) {
-				assertThat(this.server.lastTimeouts.get(cause(obstacle))).as("last time-out for the same cause")
+			assertThat(this.call.loud() || unavailable).as("whether the caller notices its refusal").isTrue();
+			if (unavailable) {
+				assertThat(this.server.lastOutageTimeout).as("last time-out in the outage")
 					.isGreaterThan(now - this.call.waitTime() * 5L / 4 - 200);
 			}
 			fail(obstacle);
@@ -372,8 +369,8 @@ final class SimulatedServer {
 		}
 
 		@Override
-		public boolean failsLoudly() {
-			return this.call.loud();
+		public Set<Obstacle> permittedRefusals() {
+			return this.call.loud() ? Set.of(Obstacle.values()) : Set.of(Obstacle.OUTAGE);
 		}
 
 	}

@@ -73,6 +73,40 @@ class ThreadGuardIntegrationTests {
 		}
 	}
 
+	/**
+	 * The last flood gets exceptions, and shows that the load suffices for refusals.
+	 */
+	@Test
+	@Tag("full")
+	void callersThatWouldGetNoExceptionAreNotRefusedForABusyLock() {
+		try (WebShop shop = new WebShop("--distributed-lock.wait-time=300ms",
+				"--spring.datasource.hikari.maximum-pool-size=20",
+				"--logging.level.org.springframework.transaction=off");
+				Simulation holder = shop.locks().holdElsewhere("stock")) {
+			for (String path : List.of("/store-or-skip", "/store-or-fall-back", "/try-to-store",
+					"/order?ownTransaction=false", "/order?ownTransaction=true")) {
+				assertThat(shop.get(FLOOD / 2, (i) -> path)).extracting(CompletableFuture::join).containsOnly(200);
+				assertThat(shop.refused()).as("refusals of %s", path).isZero();
+			}
+			assertThat(shop.get(FLOOD, (i) -> "/store")).extracting(CompletableFuture::join).containsOnly(409);
+			assertThat(shop.refused()).isPositive();
+		}
+	}
+
+	@Test
+	@Tag("full")
+	void outageRefusesCallersThatWouldSkipButNoListenersOfATransaction() {
+		try (WebShop shop = new WebShop("--distributed-lock.wait-time=300ms",
+				"--distributed-lock.response-timeout=300ms", "--logging.level.org.springframework.transaction=off");
+				Simulation outage = shop.locks().outage()) {
+			assertThat(shop.get(FLOOD / 2, (i) -> "/order?ownTransaction=false")).extracting(CompletableFuture::join)
+				.containsOnly(200);
+			assertThat(shop.refused()).isZero();
+			assertThat(shop.get(FLOOD, (i) -> "/store-or-skip")).extracting(CompletableFuture::join).containsOnly(503);
+			assertThat(shop.refused()).isPositive();
+		}
+	}
+
 	@Test
 	@Tag("full")
 	void switchLetsAllCallersWait() {

@@ -7,7 +7,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
 
 import io.distributedlock.overload.WebShop.Server;
 import io.distributedlock.test.Simulation;
@@ -27,8 +26,7 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Confirms some loads of {@link CrowdControlTests} on each web server. On a slow machine,
- * callers may time out under any load, so the tests allow for that.
+ * Confirms some loads of {@link CrowdControlTests} on each web server.
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
@@ -49,9 +47,9 @@ class WebServersIntegrationTests {
 
 	@ParameterizedTest
 	@MethodSource("servers")
-	void importIsStoredAndAnOverloadIsRefused(Server server, CapturedOutput output) {
+	void onlyCallersThatNoticeItAreRefused(Server server, CapturedOutput output) {
 		try (WebShop shop = new WebShop(server, WAIT_TIME)) {
-			assertImportIsNotSkipped(shop);
+			assertServerFillsWithoutRefusals(shop, "/store-or-skip", output);
 			assertOverloadIsRefused(shop);
 			assertOutageIsRefused(shop);
 			assertThat(output).contains("Waiters crowd the").doesNotContain("The thread guard is off");
@@ -73,56 +71,32 @@ class WebServersIntegrationTests {
 	}
 
 	@Test
-	void callsThatWouldEndQuietlyAreNotRefusedWhileTheyGetTheirLock(CapturedOutput output) {
+	void callsWithAFailureHandlerAreNotRefusedForABusyLock(CapturedOutput output) {
 		try (WebShop shop = new WebShop(WAIT_TIME, "--test.handler=true")) {
-			for (String path : List.of("/store-or-skip", "/try-to-store", "/store")) {
-				double refusedBefore = shop.refused();
-				shop.stock().work = WORK;
-				List<CompletableFuture<Integer>> calls = send(shop, path, (sent) -> sent == 120);
-				shop.stock().work = 0;
-				assertThat(calls).extracting(CompletableFuture::join).containsOnly(200);
-				if (!assertRefusalsFollowTimeouts(shop, calls.size(), refusedBefore)) {
-					return;
-				}
-			}
-			assertThat(output).contains("Waiters fill the 8 threads").contains("lock 'stock'", "'maxWaiters'");
+			assertServerFillsWithoutRefusals(shop, "/store", output);
 		}
 	}
 
 	/**
-	 * Each of the clients waits half a second for a thread, and as long for the lock.
+	 * The lock stays taken, so callers time out and the server's queue grows until the
+	 * guard warns of it.
 	 */
-	private static void assertImportIsNotSkipped(WebShop shop) {
-		assertThat(shop.get("/store").join()).isEqualTo(200);
-		shop.stock().stored.set(0);
-		shop.stock().work = WORK;
-		AtomicInteger left = new AtomicInteger(50);
-		IntStream.range(0, 18).mapToObj((client) -> importItems(shop, left)).toList().forEach(CompletableFuture::join);
-		assertRefusalsFollowTimeouts(shop, 50, 0);
-	}
-
-	private static CompletableFuture<Integer> importItems(WebShop shop, AtomicInteger left) {
-		return (left.decrementAndGet() < 0) ? CompletableFuture.completedFuture(0)
-				: shop.get("/store-or-skip").thenCompose((status) -> importItems(shop, left));
-	}
-
-	/**
-	 * Assert that no call was refused, unless another one has timed out.
-	 * @return whether all calls were stored
-	 */
-	private static boolean assertRefusalsFollowTimeouts(WebShop shop, int calls, double refusedBefore) {
-		int lost = calls - shop.stock().stored.getAndSet(0);
-		int refused = (int) (shop.refused() - refusedBefore);
-		assertThat(refused).as("refusals among %d lost calls", lost).isLessThan(Math.max(lost, 1));
-		return lost == 0;
+	private static void assertServerFillsWithoutRefusals(WebShop shop, String path, CapturedOutput output) {
+		List<CompletableFuture<Integer>> calls;
+		try (Simulation holder = shop.locks().holdElsewhere("stock")) {
+			calls = send(shop, path, (sent) -> sent >= 150 && output.toString().contains("Waiters fill the"));
+		}
+		assertThat(calls).extracting(CompletableFuture::join).containsOnly(200);
+		assertThat(shop.refused()).isZero();
+		assertThat(output).contains("lock 'stock'", "'maxWaiters'").doesNotContain("Waiters crowd the");
 	}
 
 	/**
 	 * No caller need time out, as each waits only half a second for the lock.
 	 */
 	private static void assertOverloadIsRefused(WebShop shop) {
-		double before = shop.refused();
-		List<CompletableFuture<Integer>> calls = send(shop, "/store", (sent) -> shop.refused() > before + 20);
+		shop.stock().work = WORK;
+		List<CompletableFuture<Integer>> calls = send(shop, "/store", (sent) -> shop.refused() > 20);
 		shop.stock().work = 0;
 		assertThat(calls).extracting(CompletableFuture::join).containsOnly(200, 409);
 	}

@@ -11,7 +11,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
@@ -32,10 +31,14 @@ import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.event.TransactionalEventListener;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -156,18 +159,15 @@ final class WebShop implements AutoCloseable {
 	}
 
 	/**
-	 * Counts the work that was done under a lock.
+	 * The work under a lock.
 	 */
 	static class Stock {
-
-		final AtomicInteger stored = new AtomicInteger();
 
 		volatile long work;
 
 		void store() throws InterruptedException {
 			// The lock must be held for a real time, as the server's queue is measured
 			TimeUnit.MILLISECONDS.sleep(this.work);
-			this.stored.incrementAndGet();
 		}
 
 	}
@@ -196,6 +196,15 @@ final class WebShop implements AutoCloseable {
 			this.stock.store();
 		}
 
+		@GetMapping("/store-or-fall-back")
+		@DistributedLock(name = "stock", onContention = OnContention.FALLBACK, fallback = "storeNothing")
+		void storeOrFallBack() throws InterruptedException {
+			this.stock.store();
+		}
+
+		void storeNothing() {
+		}
+
 		@GetMapping("/try-to-store")
 		void tryToStore() throws InterruptedException {
 			try (LockLease lease = this.locks.tryAcquire(LockSpec.of("stock")).orElse(null)) {
@@ -207,9 +216,51 @@ final class WebShop implements AutoCloseable {
 
 	}
 
+	/**
+	 * Commits orders, whose listeners want the lock of the stock.
+	 */
+	@RestController
+	static class Orders {
+
+		private final ApplicationEventPublisher events;
+
+		private final StockRequests stock;
+
+		Orders(ApplicationEventPublisher events, StockRequests stock) {
+			this.events = events;
+			this.stock = stock;
+		}
+
+		@GetMapping("/order")
+		@Transactional
+		void order(@RequestParam boolean ownTransaction) {
+			this.events.publishEvent(ownTransaction ? new Paid() : new Ordered());
+		}
+
+		@TransactionalEventListener
+		@DistributedLock(name = "stock")
+		void on(Ordered event) {
+		}
+
+		@TransactionalEventListener
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		void on(Paid event) throws InterruptedException {
+			this.stock.store();
+		}
+
+	}
+
+	record Ordered() {
+
+	}
+
+	record Paid() {
+
+	}
+
 	@EnableAutoConfiguration
 	@AutoConfigureTestLocks
-	@Import({ Coupons.class, Stock.class, StockRequests.class })
+	@Import({ Coupons.class, Stock.class, StockRequests.class, Orders.class })
 	static class Application {
 
 		@Bean

@@ -1,0 +1,132 @@
+package io.distributedlock.overload;
+
+import java.time.Duration;
+import java.util.Map.Entry;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+
+/**
+ * Detects an overload in which no caller times out, because the requests spend their time
+ * in the web server's queue instead. Guarded by the {@link Crowd}.
+ * <p>
+ * Refusals hide whether the queue would still grow, and clients that try again at once
+ * look like an overload. So a growing queue permits only one round of refusals. The next
+ * round begins if the queue grows again, without waiting for a whole wait time.
+ */
+final class RequestQueue {
+
+	/**
+	 * The server is backed up if a request waits this long for a thread.
+	 */
+	private static final long BACKED_UP = Duration.ofMillis(400).toNanos();
+
+	/**
+	 * For how long a round of refusals goes on when the server is no longer backed up.
+	 */
+	private static final long ROUND = Duration.ofSeconds(2).toNanos();
+
+	/**
+	 * By which factor the pace of a steady growth may vary.
+	 */
+	private static final int PACE_TOLERANCE = 3;
+
+	/**
+	 * For each length up to the current one, when the queue was last that short.
+	 */
+	private final NavigableMap<Integer, Long> lastSeen = new TreeMap<>();
+
+	private int peak;
+
+	private long delay;
+
+	private boolean growing;
+
+	private long roundEnd;
+
+	/**
+	 * The longest wait time of the callers that were refused. It returns to 0 when none
+	 * was for that long.
+	 */
+	private long refusedWaitTime;
+
+	private long lastRefusedAt;
+
+	RequestQueue(long now) {
+		this.roundEnd = now;
+	}
+
+	/**
+	 * Forget the past, in which the queue was empty or kept short.
+	 */
+	void restart(long now) {
+		this.lastSeen.clear();
+		this.lastSeen.put(0, now);
+		this.peak = 0;
+		this.growing = false;
+	}
+
+	/**
+	 * Record the state of the queue.
+	 * @param hidden whether more requests may wait than are counted. The queue is then
+	 * assumed to grow
+	 * @param delay for how long a request has been waiting for a thread
+	 */
+	void update(int length, boolean hidden, long delay, long now) {
+		if (now - this.lastRefusedAt >= Math.max(this.refusedWaitTime, ROUND)) {
+			this.refusedWaitTime = 0;
+		}
+		if (now - this.roundEnd < 0) {
+			restart(now);
+		}
+		this.delay = delay;
+		this.growing = (growsSteadily(length, now) || hidden) && Math.min(delay, now - this.roundEnd) >= BACKED_UP;
+	}
+
+	/**
+	 * A new record length is not enough. After a burst, the queue still gains the
+	 * requests that need no lock. So its last third must have come at about the same pace
+	 * as the middle one.
+	 */
+	private boolean growsSteadily(int length, long now) {
+		this.lastSeen.tailMap(length, true).clear();
+		this.lastSeen.put(length, now);
+		boolean longest = length > this.peak;
+		this.peak = longest ? length : Math.min(this.peak, 2 * length);
+		Entry<Integer, Long> oneThird = this.lastSeen.floorEntry(length / 3);
+		Entry<Integer, Long> twoThirds = this.lastSeen.floorEntry(2 * length / 3);
+		if (!longest || oneThird == null || twoThirds == null) {
+			return false;
+		}
+		long middle = twoThirds.getValue() - oneThird.getValue();
+		long last = now - twoThirds.getValue();
+		return last <= PACE_TOLERANCE * middle && middle <= PACE_TOLERANCE * last;
+	}
+
+	boolean isBackedUp() {
+		return this.delay >= BACKED_UP;
+	}
+
+	boolean hasRecentRefusals() {
+		return this.refusedWaitTime > 0;
+	}
+
+	boolean permitsRefusal(Caller caller, long now) {
+		return isInRound(now) && (this.delay > caller.waitTime() || caller.waitsAtMost(this.refusedWaitTime));
+	}
+
+	private boolean isInRound(long now) {
+		return this.growing || now - this.roundEnd < 0;
+	}
+
+	/**
+	 * Record that a caller was refused for a busy lock.
+	 */
+	void refused(Caller caller, long now) {
+		if (isInRound(now) && isBackedUp()) {
+			this.roundEnd = now + ROUND;
+		}
+		this.lastRefusedAt = now;
+		this.refusedWaitTime = Math.max(this.refusedWaitTime, caller.waitTime());
+	}
+
+}
