@@ -72,7 +72,7 @@ record JobStore(LockStore locks, JobRecordStore records, String key, Duration ti
 	 * Return whether instances of other versions may use the same locks.
 	 */
 	boolean isShared() {
-		return !"memory".equals(this.locks.mode());
+		return LockStore.isShared(this.locks);
 	}
 
 	/**

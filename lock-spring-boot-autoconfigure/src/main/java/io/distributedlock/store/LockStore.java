@@ -248,6 +248,18 @@ public interface LockStore {
 	}
 
 	/**
+	 * Return whether other JVMs may use the locks of a store. The method is static, so
+	 * that a decorator has to forward nothing but {@link #mode()}.
+	 * @param store the store
+	 * @return false if the store keeps its locks in the memory of this JVM
+	 * @hidden
+	 */
+	@InternalApi
+	static boolean isShared(LockStore store) {
+		return !"memory".equals(store.mode());
+	}
+
+	/**
 	 * Start the store. Called before the first operation, and again after a
 	 * {@link #stop()}.
 	 * @param instance the name of this instance, with which its owner IDs begin
