@@ -1,0 +1,25 @@
+package io.distributedlock.recipes.catchup;
+
+import java.time.Clock;
+import java.time.LocalDate;
+import java.time.ZoneId;
+
+import org.springframework.scheduling.annotation.Scheduled;
+
+class ReportSchedule {
+
+	private final Reports reports;
+
+	private final Clock clock;
+
+	ReportSchedule(Reports reports, Clock clock) {
+		this.reports = reports;
+		this.clock = clock;
+	}
+
+	@Scheduled(cron = "0 */10 6-23 * * *", zone = "Europe/Vienna")
+	void sendReportIfMissing() {
+		this.reports.send(LocalDate.ofInstant(this.clock.instant(), ZoneId.of("Europe/Vienna")));
+	}
+
+}
