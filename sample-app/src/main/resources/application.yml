@@ -49,6 +49,6 @@ sample:
   stocktaking-time: 15s
   report-time: 2s
   # When the scheduled job runs
-  check-cron: 0 0 3 * * *
+  check-cron: 0 0 5 * * *
   # How often the page looks at the locks
   refresh-time: 500ms

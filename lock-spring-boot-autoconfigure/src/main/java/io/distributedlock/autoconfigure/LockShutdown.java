@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.job.Jobs;
 import io.distributedlock.memory.MemoryLockStore;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -91,7 +92,8 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	public void stop() {
 		this.running = false;
 		ConfigurableListableBeanFactory beans = this.context.getBeanFactory();
-		Set<String> needed = new HashSet<>();
+		// The jobs outlast the locks, in order to report what the stop has left out
+		Set<String> needed = new HashSet<>(List.of(beans.getBeanNamesForType(Jobs.class, false, false)));
 		this.destroyedLast.forEach((template) -> addWithDependencies(template, needed));
 		String[] names = beans.getSingletonNames();
 		for (String template : this.destroyedLast) {

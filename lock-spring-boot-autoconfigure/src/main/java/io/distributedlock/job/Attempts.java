@@ -135,6 +135,18 @@ final class Attempts {
 		return this.repeatable;
 	}
 
+	/**
+	 * Return whether this instance has taken on a part of the due time: it has claimed a
+	 * key, may have claimed one, or tries one again.
+	 */
+	synchronized boolean hasBegun() {
+		return this.runs > 0 || !this.unconfirmed.isEmpty() || this.retry != null;
+	}
+
+	synchronized @Nullable Retry retry() {
+		return this.retry;
+	}
+
 	synchronized Retry retry(Supplier<Retry> first) {
 		if (this.retry == null) {
 			this.retry = first.get();

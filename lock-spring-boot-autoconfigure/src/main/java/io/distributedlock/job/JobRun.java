@@ -227,7 +227,7 @@ public final class JobRun {
 		JobRecord record = new JobRecord(snapshot.text());
 		String holder = snapshot.holder();
 		boolean ofLastRun = record.text(JobRecord.OWNER).equals(holder);
-		if (holder == null || (ofLastRun && record.has(JobRecord.IDLE))) {
+		if (holder == null || Jobs.isIdle(snapshot, holder)) {
 			return Chance.OPEN;
 		}
 		return (hasUnusedClaim(record) || (!ofLastRun && this.jobs.template().isOwn(holder))) ? Chance.LEFT_OVER
@@ -313,8 +313,8 @@ public final class JobRun {
 
 	/**
 	 * Note that the run has not begun, and plan a {@link Retry} if the store is to blame.
-	 * A scheduler may still fire while its application stops. That is no error: the due
-	 * time is left to the other instances.
+	 * A scheduler may still fire while its application stops. That is no error: the run
+	 * is left to the other instances.
 	 * @param reason why the run has not begun
 	 * @return that reason, or one that skips the firing
 	 */
@@ -336,6 +336,9 @@ public final class JobRun {
 		if (this.onStoreFailure == OnStoreFailure.THROW && (storeFailed || reason instanceof LockLostException
 				|| (busy && !leftToOthers && this.firing.round() > 0))) {
 			this.jobs.retry(this, this.job);
+		}
+		if (stopping && !leftToOthers) {
+			this.jobs.leaveOut(this);
 		}
 		return stopping ? new LockNotAcquiredException(this.spec.key(), Duration.ZERO, null) : reason;
 	}

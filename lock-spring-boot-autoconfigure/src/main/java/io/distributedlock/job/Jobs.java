@@ -31,12 +31,14 @@ import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing.Route;
 import io.distributedlock.job.KeyHistory.Report;
 import io.distributedlock.store.JobRecordStore;
+import io.distributedlock.store.JobRecordStore.Snapshot;
 import io.distributedlock.store.LockStore;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import org.springframework.scheduling.config.TaskSchedulerRouter;
@@ -50,7 +52,7 @@ import org.springframework.util.function.SingletonSupplier;
  * @hidden
  */
 @InternalApi
-public final class Jobs implements AopInfrastructureBean {
+public final class Jobs implements AopInfrastructureBean, DisposableBean {
 
 	private static final Log logger = LogFactory.getLog(Jobs.class);
 
@@ -75,6 +77,10 @@ public final class Jobs implements AopInfrastructureBean {
 	private final Warnings warnings = new Warnings(MAX_WARNINGS);
 
 	private final UnknownSchedules unknownSchedules = new UnknownSchedules(this.warnings);
+
+	private final ClockChanges clockChanges = new ClockChanges();
+
+	private final UnfinishedTasks unfinished = new UnfinishedTasks();
 
 	private final LockWarnings definitions = new LockWarnings();
 
@@ -141,6 +147,7 @@ public final class Jobs implements AopInfrastructureBean {
 		// A record belongs to one exclusive lock
 		KnownJob known = (spec.permits() == 1) ? register(keyed ? spec.name() : spec.key(), job, keyed) : null;
 		this.tasks.add(job, beanClass, (task) -> {
+			this.clockChanges.check(task, spec.name());
 			if (known != null && !keyed) {
 				known.history(spec.key()).addOwn(task);
 			}
@@ -192,6 +199,10 @@ public final class Jobs implements AopInfrastructureBean {
 	 */
 	public @Nullable JobRun begin(Job job, LockSpec spec, Firing firing, OnStoreFailure onStoreFailure,
 			boolean single) {
+		PlannedTask task = firing.source();
+		if (task != null) {
+			this.clockChanges.check(task, spec.name());
+		}
 		JobStore store = (single && spec.permits() == 1) ? store(spec.key()) : null;
 		if (store == null) {
 			firing.attempts().markIncomplete();
@@ -199,6 +210,9 @@ public final class Jobs implements AopInfrastructureBean {
 		}
 		JobRun run = new JobRun(this, store, job, spec, this.unknownSchedules.resolve(firing, job, spec),
 				onStoreFailure);
+		if (task != null) {
+			this.unfinished.called(task, run);
+		}
 		if (run.history().called(run.firing()) && this.warnings.isFirst("tasks " + spec.name())) {
 			logger.warn(("Two tasks of this instance call job '%s' for the same due time, so one of them is skipped. "
 					+ "If each has its own work, such as a tenant, set the key of its @ScheduledLock.")
@@ -229,6 +243,35 @@ public final class Jobs implements AopInfrastructureBean {
 					.formatted(LockException.printable(run.key()), firing.dueTime(),
 							run.isKeyed() ? " That applies to all keys that the task has not run." : ""),
 				"retry " + job.method());
+	}
+
+	/**
+	 * Count a run that a stop has refused, unless the stop leaves the whole due time to
+	 * the other instances.
+	 */
+	void leaveOut(JobRun run) {
+		Firing firing = run.firing();
+		PlannedTask task = firing.source();
+		if (task != null && firing.attempts().hasBegun()) {
+			firing.attempts().retry(() -> new Retry(this, task, firing, Duration.ZERO)).stop().add(run);
+		}
+	}
+
+	@Override
+	public void destroy() {
+		this.unfinished.report();
+	}
+
+	/**
+	 * Return whether the store keeps a lock only for older instances, after a run that
+	 * has ended.
+	 * @param snapshot the record beside that lock
+	 * @param holder the owner ID in the lock
+	 * @return whether the lock is idle
+	 */
+	public static boolean isIdle(Snapshot snapshot, @Nullable String holder) {
+		JobRecord record = new JobRecord(snapshot.text());
+		return record.has(JobRecord.IDLE) && record.text(JobRecord.OWNER).equals(holder);
 	}
 
 	/**

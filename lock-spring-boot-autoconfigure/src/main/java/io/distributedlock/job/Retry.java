@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 
 import io.distributedlock.LockException;
 import io.distributedlock.internal.CompletionThreads;
@@ -29,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * The store may come back without its records, and no instance knows all keys that the
  * others have run. So each instance first writes its own records again, and repeats the
  * task only when the records that it has seen from others are back, too.
+ * <p>
+ * A stop of the application ends the retry. The keys that the stop refuses are added to
+ * it, so that one warning counts all keys that are left out.
  */
 final class Retry {
 
@@ -82,6 +86,8 @@ final class Retry {
 
 	private volatile boolean recordsLost;
 
+	private volatile boolean stopped;
+
 	Retry(Jobs jobs, PlannedTask task, Firing firing, Duration gracePeriod) {
 		this.jobs = jobs;
 		this.task = task;
@@ -102,6 +108,26 @@ final class Retry {
 		}
 	}
 
+	/**
+	 * Note that the application stops, so that the task must not be repeated.
+	 */
+	Retry stop() {
+		this.stopped = true;
+		return this;
+	}
+
+	/**
+	 * Give up without waiting for the next check, which the JVM may not live to see.
+	 * @return whether any key was left out
+	 */
+	boolean stopNow() {
+		return !stop().openRuns().isEmpty() && givesUp(false);
+	}
+
+	private boolean isStopped() {
+		return this.stopped || !this.jobs.template().isRunning();
+	}
+
 	private synchronized void checkLater() {
 		this.checkPlanned = !this.open.isEmpty();
 		if (this.checkPlanned) {
@@ -112,7 +138,9 @@ final class Retry {
 
 	@SuppressWarnings("FutureReturnValueIgnored")
 	private void check() {
-		boolean executing = this.repeating || this.task.isExecuting() || this.task.code().isStarted();
+		// A scheduler that stops may never execute what it has planned
+		boolean planned = (this.repeating || this.task.isExecuting()) && !isStopped() && !this.task.isCancelled();
+		boolean executing = planned || this.task.code().isStarted();
 		if (!this.repeating) {
 			updateGracePeriod(executing);
 		}
@@ -233,19 +261,20 @@ final class Retry {
 			return true;
 		}
 		JobRun first = runs.get(0);
-		if (!this.task.isCancelled() && this.jobs.template().isRunning()) {
-			String reason = reasonToGiveUp(first, executing);
-			if (reason == null) {
-				return false;
-			}
+		String reason = reasonToGiveUp(first, executing);
+		if (reason != null && forget(runs)) {
 			logger.warn(("Job '%s' is not tried again for its due time %s, because %s.%s Check at the endpoint "
 					+ "'locks' whether another instance has run it.")
 				.formatted(LockException.printable(first.key()), first.firing().dueTime(), reason, otherKeys(runs)));
 		}
-		synchronized (this) {
-			runs.forEach((run) -> this.open.remove(run.key()));
-		}
-		return true;
+		return reason != null;
+	}
+
+	/**
+	 * Return false if another thread has forgotten the runs first.
+	 */
+	private synchronized boolean forget(List<JobRun> runs) {
+		return this.open.keySet().removeAll(runs.stream().map(JobRun::key).collect(Collectors.toSet()));
 	}
 
 	private static String otherKeys(List<JobRun> runs) {
@@ -257,6 +286,12 @@ final class Retry {
 	}
 
 	private @Nullable String reasonToGiveUp(JobRun run, boolean executing) {
+		if (isStopped()) {
+			return executing ? null : "the application stops";
+		}
+		if (this.task.isCancelled()) {
+			return executing ? null : "its task is cancelled, for example because the application stops";
+		}
 		if (this.task.untilNext(run.firing()).orElse(1) <= 0 || run.isNextCronDue()) {
 			return "its next due time has come";
 		}

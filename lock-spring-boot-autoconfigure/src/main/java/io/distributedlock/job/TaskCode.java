@@ -3,6 +3,7 @@ package io.distributedlock.job;
 import java.lang.StackWalker.StackFrame;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.time.Instant;
 
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -72,6 +73,13 @@ record TaskCode(Runnable task, Runnable content, @Nullable Task tracker) {
 	 */
 	Status status() {
 		return (this.tracker != null) ? this.tracker.getLastExecutionOutcome().status() : Status.NONE;
+	}
+
+	/**
+	 * Return when the last execution has begun, or null if that is unknown.
+	 */
+	@Nullable Instant lastStart() {
+		return (this.tracker != null) ? this.tracker.getLastExecutionOutcome().executionTime() : null;
 	}
 
 	/**

@@ -6,6 +6,9 @@ import java.time.Instant;
 import java.util.NavigableMap;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.stream.LongStream;
 
@@ -42,6 +45,13 @@ final class TriggeredTask extends PlannedTask {
 
 	private final LongSupplier nanoTime;
 
+	/**
+	 * The clock that the trigger gets. Spring's router of schedulers reports another one.
+	 */
+	private final CompletableFuture<Clock> clock = new CompletableFuture<>();
+
+	private final AtomicBoolean cronChecked = new AtomicBoolean();
+
 	private @Nullable Plan last;
 
 	private @Nullable Plan beforeLast;
@@ -76,9 +86,21 @@ final class TriggeredTask extends PlannedTask {
 		};
 	}
 
+	/**
+	 * Pass one of Spring's cron triggers to a check, as soon as the scheduler has shown
+	 * its clock. Only the first call has an effect.
+	 */
+	@SuppressWarnings("FutureReturnValueIgnored")
+	void checkCronOnce(BiConsumer<CronTrigger, Clock> check) {
+		if (isPlainCron() && !this.cronChecked.getAndSet(true)) {
+			this.clock.thenAccept((known) -> check.accept((CronTrigger) this.trigger, known));
+		}
+	}
+
 	private @Nullable Instant plan(TriggerContext context) {
 		Instant due = this.trigger.nextExecution(context);
 		add(due, context.getClock());
+		this.clock.complete(context.getClock());
 		return due;
 	}
 

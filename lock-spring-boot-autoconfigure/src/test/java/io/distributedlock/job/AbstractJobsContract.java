@@ -3,6 +3,7 @@ package io.distributedlock.job;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
@@ -10,6 +11,8 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ScheduledLock;
+import io.distributedlock.actuate.endpoint.LockDescriptors;
+import io.distributedlock.actuate.endpoint.LocksEndpoint;
 import io.distributedlock.metrics.JobMeters;
 import io.distributedlock.store.LockStore;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -62,6 +65,13 @@ public abstract class AbstractJobsContract {
 	 * Create the store of one instance.
 	 */
 	protected abstract LockStore createStore();
+
+	/**
+	 * Run code that lists locks, for which a Redis user needs further permissions.
+	 */
+	protected void asOperator(Runnable code) {
+		code.run();
+	}
 
 	@BeforeAll
 	void startInstances() {
@@ -130,6 +140,37 @@ public abstract class AbstractJobsContract {
 		LockStore store = this.b.getBean(LockStore.class);
 		assertThat(store.inspect("kept").toCompletableFuture().join().remaining().toMinutes())
 			.isCloseTo(store.mode().equals("memory") ? 0 : 53, within(2L));
+	}
+
+	@Test
+	void endpointListsTheLockOfAJobOnlyWhileItBlocksOtherRuns() {
+		this.body = () -> assertThat(listedLocks()).contains("listed");
+		fire(this.a, "listed");
+		assertThat(listedLocks()).doesNotContain("listed");
+		// The record still says that the lock of the last run is idle
+		expire("listed");
+		try (LockLease lease = this.a.getBean(LockOperations.class).acquire(LockSpec.of("listed"))) {
+			assertThat(listedLocks()).contains(lease.key());
+		}
+		this.body = () -> LockLease.ensureCurrent().keepFor(Duration.ofMinutes(1));
+		this.a.getBean(Work.class).listed();
+		assertThat(listedLocks()).contains("listed");
+		assertThat(this.runs).hasValue(2);
+	}
+
+	private List<String> listedLocks() {
+		List<String> keys = new ArrayList<>();
+		asOperator(() -> {
+			String cursor = null;
+			do {
+				LockDescriptors.Page page = (LockDescriptors.Page) this.a.getBean(LocksEndpoint.class)
+					.locks(null, "all", cursor, null, null);
+				page.locks().forEach((lock) -> keys.add(lock.key()));
+				cursor = page.cursor();
+			}
+			while (cursor != null);
+		});
+		return keys;
 	}
 
 	@Test
@@ -354,6 +395,12 @@ public abstract class AbstractJobsContract {
 		@Scheduled(fixedRateString = "1h")
 		@ScheduledLock(name = "kept")
 		void kept() {
+			this.body.run();
+		}
+
+		@Scheduled(fixedRateString = "1h")
+		@ScheduledLock(name = "listed")
+		void listed() {
 			this.body.run();
 		}
 

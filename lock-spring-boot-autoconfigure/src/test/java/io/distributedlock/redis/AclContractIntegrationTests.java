@@ -48,6 +48,13 @@ class AclContractIntegrationTests {
 		}
 
 		@Override
+		protected void asOperator(Runnable code) {
+			AclContractIntegrationTests.this.redis.cli("ACL", "SETUSER", DocumentedUser.NAME, "+scan");
+			code.run();
+			AclContractIntegrationTests.this.redis.cli("ACL", "SETUSER", DocumentedUser.NAME, "-scan");
+		}
+
+		@Override
 		protected LockStore createStore() {
 			return store();
 		}

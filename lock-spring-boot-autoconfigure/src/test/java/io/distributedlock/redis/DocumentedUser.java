@@ -21,7 +21,7 @@ final class DocumentedUser {
 
 	static final Path DOCUMENT = Path.of("..", "docs", "redis.md");
 
-	private static final String NAME = "locks";
+	static final String NAME = "locks";
 
 	private static final String PASSWORD = "secret";
 

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockHolder;
@@ -21,10 +22,12 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockActivity;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.job.Jobs;
 import io.distributedlock.metrics.HotKeys;
 import io.distributedlock.metrics.LockStatistics;
 import io.distributedlock.metrics.LockStatistics.Counter;
 import io.distributedlock.once.OnceFor;
+import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LockPage;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
@@ -101,7 +104,8 @@ public final class LockInspector {
 	}
 
 	/**
-	 * Return a page of locks, without the marks of {@code onceFor}.
+	 * Return a page of locks, without the marks of {@code onceFor} and the idle locks of
+	 * jobs.
 	 */
 	LockDescriptors.Page page(@Nullable String cursor, int size) {
 		LockPage page = scan(cursor, size, (key) -> false);
@@ -120,28 +124,47 @@ public final class LockInspector {
 	}
 
 	/**
-	 * Read a page. Marks can outnumber the locks by far, so this reads on while it passes
-	 * marks, until the page is full or its time is over.
+	 * Read a page. Marks and idle locks can outnumber the others by far, so this reads on
+	 * while it passes them, until the page is full or its time is over.
 	 * @param wantedMarks selects the marks that belong on the page
 	 */
 	private LockPage scan(@Nullable String cursor, int size, Predicate<String> wantedMarks) {
 		long start = System.nanoTime();
 		List<LockState> locks = new ArrayList<>();
-		AtomicBoolean passedMarks = new AtomicBoolean();
+		AtomicBoolean passedAny = new AtomicBoolean();
 		Predicate<String> wanted = (key) -> {
 			boolean passed = OnceFor.looksLikeMark(key) && !wantedMarks.test(key);
-			passedMarks.compareAndSet(false, passed);
+			passedAny.compareAndSet(false, passed);
 			return !passed;
 		};
 		String next = cursor;
 		do {
 			LockPage part = scanOnce(next, size - locks.size(), wanted);
-			locks.addAll(part.locks());
+			List<LockState> inUse = withoutIdleLocks(part.locks());
+			passedAny.compareAndSet(false, inUse.size() < part.locks().size());
+			locks.addAll(inUse);
 			next = part.cursor();
 		}
-		while (next != null && locks.size() < size && passedMarks.getAndSet(false)
+		while (next != null && locks.size() < size && passedAny.getAndSet(false)
 				&& System.nanoTime() - start < TIMEOUT.toNanos());
 		return new LockPage(locks, next);
+	}
+
+	/**
+	 * Leave out the idle locks of jobs, unless a caller waits for one. Any lock may be
+	 * that of a job, as other instances can have jobs that this one does not know.
+	 */
+	private List<LockState> withoutIdleLocks(List<LockState> locks) {
+		JobRecordStore records = this.template.get().store().jobRecords();
+		if (records == null) {
+			return locks;
+		}
+		List<Boolean> idle = awaitAll(locks.stream()
+			.map((lock) -> CompletableFuture.completedStage(lock.key())
+				.thenCompose(records::read)
+				.thenApply((record) -> lock.waiting() == 0 && Jobs.isIdle(record, lock.holder()))
+				.exceptionally((unreadable) -> false)));
+		return IntStream.range(0, locks.size()).filter((i) -> !idle.get(i)).mapToObj(locks::get).toList();
 	}
 
 	private LockPage scanOnce(@Nullable String cursor, int size, Predicate<String> wanted) {

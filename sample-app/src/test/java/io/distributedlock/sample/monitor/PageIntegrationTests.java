@@ -185,7 +185,7 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 				"failed: <img>", "3.0 s"));
 		browser.findElement(By.id("check")).click();
 		await().untilAsserted(
-				() -> assertThat(text("jobs")).contains("succeeded", "/" + ProcessHandle.current().pid(), "03:00:00")
+				() -> assertThat(text("jobs")).contains("succeeded", "/" + ProcessHandle.current().pid(), "05:00:00")
 					.doesNotContain("–"));
 	}
 

@@ -1,0 +1,84 @@
+package io.distributedlock.job;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+import io.distributedlock.LockException;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reports the due times that a stop leaves unfinished. It does so on the thread that
+ * closes the application context, because the JVM may end right afterwards.
+ */
+final class UnfinishedTasks {
+
+	private static final Log logger = LogFactory.getLog(UnfinishedTasks.class);
+
+	/**
+	 * How long to wait for loops to end. That is quick, as their calls are skipped.
+	 */
+	private static final long LONGEST_WAIT = Duration.ofSeconds(3).toNanos();
+
+	private static final long POLL_MILLIS = 10;
+
+	private final Map<PlannedTask, Call> lastCalls = new ConcurrentHashMap<>();
+
+	void called(PlannedTask task, JobRun run) {
+		if (!this.lastCalls.containsKey(task)) {
+			this.lastCalls.keySet().removeIf((other) -> other.isRetired() && !other.code().isStarted());
+		}
+		this.lastCalls.put(task, new Call(run, task.code(), task.code().lastStart()));
+	}
+
+	/**
+	 * Log the warnings. The locks must have stopped.
+	 */
+	void report() {
+		long start = System.nanoTime();
+		try {
+			while (this.lastCalls.values().stream().anyMatch(Call::isInLoop)
+					&& System.nanoTime() - start < LONGEST_WAIT) {
+				TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+			}
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+		}
+		for (Call call : this.lastCalls.values()) {
+			Firing firing = call.run().firing();
+			Retry retry = firing.attempts().retry();
+			if ((retry == null || !retry.stopNow()) && call.isInLoop()) {
+				logger.warn(("The application stops before the end of the task that has called job '%s' for its due "
+						+ "time %s, so any key that the task has not reached is left out. Check at the endpoint "
+						+ "'locks' whether another instance has run those keys.")
+					.formatted(LockException.printable(call.run().key()), firing.dueTime()));
+			}
+		}
+	}
+
+	/**
+	 * A call of a job.
+	 *
+	 * @param run its attempt to run the job
+	 * @param code the code of its task
+	 * @param executionStart when the execution that made the call has begun
+	 */
+	private record Call(JobRun run, TaskCode code, @Nullable Instant executionStart) {
+
+		/**
+		 * Return whether the execution is still in progress, and may have further keys.
+		 */
+		boolean isInLoop() {
+			return this.run.isKeyed() && this.run.firing().attempts().hasBegun() && this.code.isStarted()
+					&& Objects.equals(this.code.lastStart(), this.executionStart);
+		}
+
+	}
+
+}

@@ -1,0 +1,193 @@
+package io.distributedlock.job;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+
+import io.distributedlock.LockStoreException;
+import io.distributedlock.ScheduledLock;
+import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.LockStore;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.mockito.AdditionalAnswers;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.scheduling.annotation.Scheduled;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.awaitility.Awaitility.await;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.ArgumentMatchers.anyBoolean;
+import static org.mockito.BDDMockito.willReturn;
+import static org.mockito.Mockito.mock;
+
+/**
+ * What a stop says about the due times that it cuts short.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+@Timeout(120)
+class UnfinishedTasksTests {
+
+	/**
+	 * Only the warnings of this class have this due time.
+	 */
+	private static final Instant DUE = Instant.parse("2026-02-03T06:00:00Z");
+
+	private static final List<String> TENANTS = List.of("a", "b", "c", "d", "e");
+
+	private final ManualScheduler scheduler = new ManualScheduler(() -> this.now);
+
+	private final List<String> billed = new CopyOnWriteArrayList<>();
+
+	private final CompletableFuture<Void> paused = new CompletableFuture<>();
+
+	private volatile Instant now = DUE.minusSeconds(60);
+
+	private volatile Consumer<Billing> loop = (billing) -> TENANTS.forEach(billing::bill);
+
+	@AutoClose
+	private GenericApplicationContext context;
+
+	@Test
+	@Tag("full")
+	void oneWarningCountsTheKeysThatAreLeftOutBeforeTheContextIsClosed(CapturedOutput output) {
+		start(new MemoryLockStore());
+		LockTemplate locks = this.context.getBean(LockTemplate.class);
+		CompletableFuture<Void> execution = pauseAfterTwoTenants(
+				() -> await().pollInterval(Duration.ofMillis(10)).forever().until(() -> !locks.isRunning()));
+		this.context.close();
+		assertThat(warnings(output)).singleElement()
+			.asString()
+			.contains("Job 'billing::c'", "because the application stops", "3 keys in all");
+		execution.join();
+		assertThat(this.billed).containsExactly("a", "b");
+	}
+
+	@Test
+	void keysAreAlsoCountedIfOnlyTheLocksStop(CapturedOutput output) {
+		start(new MemoryLockStore());
+		pauseAfterTwoTenants(this.context.getBean(LockTemplate.class)::stop).join();
+		await().atMost(Duration.ofMinutes(1)).until(() -> !warnings(output).isEmpty());
+		this.context.close();
+		assertThat(warnings(output)).singleElement().asString().contains("3 keys in all");
+	}
+
+	@Test
+	@Tag("full")
+	void loopThatOutlastsTheStopIsReportedWithoutACount(CapturedOutput output) {
+		start(new MemoryLockStore());
+		CompletableFuture<Void> closed = new CompletableFuture<>();
+		CompletableFuture<Void> execution = pauseAfterTwoTenants(closed::join);
+		this.context.close();
+		List<String> warnings = warnings(output);
+		closed.completeExceptionally(new IllegalStateException("The JVM ends"));
+		assertThat(warnings).singleElement().asString().contains("job 'billing::b'", "has not reached is left out");
+		assertThat(execution).failsWithin(Duration.ofMinutes(1));
+	}
+
+	@Test
+	void retryThatAStopEndsIsReported(CapturedOutput output) {
+		LockStore store = mock(LockStore.class, AdditionalAnswers.delegatesTo(new MemoryLockStore()));
+		willReturn(CompletableFuture.failedFuture(new LockStoreException("Down on purpose", null))).given(store)
+			.acquire(any(), anyBoolean());
+		start(store);
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> this.scheduler.fire("billAll"));
+		this.context.close();
+		await().atMost(Duration.ofMinutes(1)).until(() -> !warnings(output).isEmpty());
+		assertThat(warnings(output)).singleElement().asString().contains("Job 'billing::a'", "the application stops");
+	}
+
+	@Test
+	void stopThatLeavesTheWholeDueTimeToOthersIsQuiet(CapturedOutput output) {
+		start(new MemoryLockStore());
+		this.context.getBean(LockTemplate.class).stop();
+		this.scheduler.fire("billAll");
+		this.context.close();
+		assertThat(this.billed).isEmpty();
+		assertThat(warnings(output)).isEmpty();
+	}
+
+	@Test
+	void stopAfterTheLoopIsQuietEvenIfTheNextExecutionHasBegun(CapturedOutput output) {
+		start(new MemoryLockStore());
+		this.scheduler.fire("billAll");
+		this.now = DUE.plus(Duration.ofDays(1));
+		this.loop = (billing) -> this.context.close();
+		this.scheduler.fire("billAll");
+		assertThat(this.billed).isEqualTo(TENANTS);
+		assertThat(warnings(output)).isEmpty();
+	}
+
+	private CompletableFuture<Void> pauseAfterTwoTenants(Runnable pause) {
+		this.loop = (billing) -> TENANTS.forEach((tenant) -> {
+			if (tenant.equals("c")) {
+				this.paused.complete(null);
+				pause.run();
+			}
+			billing.bill(tenant);
+		});
+		CompletableFuture<Void> execution = CompletableFuture.runAsync(() -> this.scheduler.fire("billAll"),
+				(task) -> new Thread(task).start());
+		CompletableFuture.anyOf(this.paused, execution).join();
+		return execution;
+	}
+
+	private static List<String> warnings(CapturedOutput output) {
+		return output.toString().lines().filter((line) -> line.contains("due time " + DUE)).toList();
+	}
+
+	private void start(LockStore store) {
+		this.context = JobApplication.start((beans) -> {
+			beans.registerBean(LockStore.class, () -> store);
+			beans.registerBean(ManualScheduler.class, () -> this.scheduler);
+			beans.registerBean(Billing.class, () -> new Billing(this.billed));
+			beans.registerBean(Loop.class, () -> {
+				Billing billing = beans.getBean(Billing.class);
+				return new Loop(() -> this.loop.accept(billing));
+			});
+		});
+		this.now = DUE;
+	}
+
+	static class Loop {
+
+		private final Runnable code;
+
+		Loop(Runnable code) {
+			this.code = code;
+		}
+
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		void billAll() {
+			this.code.run();
+		}
+
+	}
+
+	static class Billing {
+
+		private final List<String> billed;
+
+		Billing(List<String> billed) {
+			this.billed = billed;
+		}
+
+		@ScheduledLock(name = "billing", key = "#p0", retryCallingTask = true)
+		void bill(String tenant) {
+			this.billed.add(tenant);
+		}
+
+	}
+
+}
