@@ -204,9 +204,12 @@ final class LockAnnotationParser {
 		if (onContention != OnContention.THROW) {
 			spec = spec.asOptional();
 		}
+		OnceFor onceFor = onceFor(annotation, override, spec, method, reader);
+		if (onceFor != null && key != null && !override.isDisabled()) {
+			key.checkForOnce(false);
+		}
 		return new LockDefinition(reader.location(), spec.forMethod(LockedMethod.describe(method.method())), key, job,
-				!override.isDisabled(), onContention, fallback, onStoreFailure,
-				onceFor(annotation, override, spec, method, reader));
+				!override.isDisabled(), onContention, fallback, onStoreFailure, onceFor);
 	}
 
 	private @Nullable OnceFor onceFor(DistributedLock annotation, LockOverride override, LockSpec spec,

@@ -116,6 +116,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		LockedListeners.reportSkips(beans.values());
 		UnnamedLocks.report(beans.values());
 		UnfencedWriters.report(beans.values());
+		OnceOverloads.report(beans.values());
 		DisabledScheduling.report(this.beanFactory, beans.values(), Stream.of(this.beanFactory.getBeanDefinitionNames())
 			.flatMap((name) -> Stream.ofNullable(typeOf(name))));
 	}

@@ -42,7 +42,14 @@ public record LockDefinition(String location, LockSpec spec, @Nullable LockKeyEx
 	 * @throws InvalidLockKeyException if there is no valid key
 	 */
 	List<LockSpec> specs(MethodInvocation invocation) {
-		return (this.key != null) ? this.key.evaluate(invocation, this.spec, this.job != null) : List.of(this.spec);
+		if (this.key == null) {
+			return List.of(this.spec);
+		}
+		List<LockSpec> specs = this.key.evaluate(invocation, this.spec, this.job != null);
+		if (this.onceFor != null && specs.size() > 1) {
+			this.key.checkForOnce(true);
+		}
+		return specs;
 	}
 
 	/**

@@ -6,6 +6,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -148,6 +149,14 @@ public final class KeyCheck {
 	 */
 	public Set<Class<?>> keyTypes() {
 		return this.keyTypes;
+	}
+
+	/**
+	 * Return whether the declared type of a checked expression is a collection or array.
+	 */
+	boolean isCollection(SpelNode node) {
+		Class<?> type = unwrap(this.types.getOrDefault(node, UNKNOWN)).toClass();
+		return type.isArray() || Collection.class.isAssignableFrom(type);
 	}
 
 	/**

@@ -67,6 +67,8 @@ public final class LockKeyExpression {
 
 	private final boolean holdFormerKeys;
 
+	private final boolean collection;
+
 	/**
 	 * The position of the argument if the expression is just an argument, or else null.
 	 */
@@ -92,6 +94,7 @@ public final class LockKeyExpression {
 		this.variables = variables;
 		this.settings = settings;
 		this.holdFormerKeys = settings.holdFormerKeys() && layout.hasFormerSpelling();
+		this.collection = check.isCollection(parsed);
 		this.argument = argument(parsed, variables);
 		this.node = KeyConcatenation.replaceIn(parsed, layout);
 		check.doubts().forEach((doubt) -> settings.warnings().add(this.description, doubt));
@@ -261,6 +264,22 @@ public final class LockKeyExpression {
 			return type != null && (type.isArray() || Collection.class.isAssignableFrom(type.resolve(Object.class)));
 		}
 		return this.node instanceof InlineList && this.node.getChildCount() > 1;
+	}
+
+	/**
+	 * Warn once if the key is a list, because {@code onceFor} then refuses more calls
+	 * than its users expect.
+	 * @param several whether a call has had several keys. Otherwise, the types decide
+	 */
+	public void checkForOnce(boolean several) {
+		if (several || this.collection || isForSeveral()) {
+			this.settings.warnings()
+				.add(this.description, "it is a list, so onceFor refuses a whole call if any one of its keys has had a "
+						+ "success, and the work for the other keys is not done. For a batch, call a method with "
+						+ "onceFor in another bean for each element. For a combination, join its parts, as in "
+						+ "#a + ':' + #b. To keep these locks, move onceFor to a second @DistributedLock whose key "
+						+ "identifies the request.");
+		}
 	}
 
 	/**

@@ -1,0 +1,69 @@
+package io.distributedlock.interceptor;
+
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+import io.distributedlock.interceptor.call.LockDefinition;
+import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.interceptor.key.LockKeyExpression;
+import io.distributedlock.interceptor.selfcall.LockedBean;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+/**
+ * Warns of overloads with {@code onceFor} that can have the same lock. A mark has only
+ * the name of its method, so the success of one overload refuses the others.
+ */
+final class OnceOverloads {
+
+	private static final Log logger = LogFactory.getLog(OnceOverloads.class);
+
+	private OnceOverloads() {
+	}
+
+	static void report(Collection<LockedBean> beans) {
+		Map<List<Object>, Set<String>> methodsByMark = new LinkedHashMap<>();
+		for (LockedBean bean : beans) {
+			for (Method invoked : TargetMethod.methodsOf(bean.type())) {
+				for (LockDefinition lock : bean.locks().apply(invoked)) {
+					Method method = TargetMethod.of(invoked, bean.type()).method();
+					for (String key : (lock.onceFor() != null) ? keyPatterns(lock, method) : List.<String>of()) {
+						methodsByMark
+							.computeIfAbsent(List.of(bean.type(), method.getName(), lock.spec().key(), key),
+									(mark) -> new TreeSet<>())
+							.add(LockedMethod.describe(method));
+					}
+				}
+			}
+		}
+		methodsByMark.values()
+			.stream()
+			.filter((methods) -> methods.size() > 1)
+			.distinct()
+			.forEach((methods) -> logger
+				.warn(("The overloads %s count as one method for onceFor: after one has succeeded, the others are "
+						+ "refused as duplicates for the same key. Give them different names. If they must count as "
+						+ "one, let them call one method with onceFor in another bean.")
+					.formatted(methods)));
+	}
+
+	/**
+	 * Return the fixed texts of the keys, except for keys with the class of an argument,
+	 * which tells overloads apart.
+	 */
+	private static Collection<String> keyPatterns(LockDefinition lock, Method method) {
+		LockKeyExpression key = lock.key();
+		if (key == null) {
+			return List.of("");
+		}
+		Map<String, String> patterns = key.shape().fixedTexts(method);
+		patterns.keySet().removeIf((expression) -> expression.matches(".*\\.class\\b.*"));
+		return patterns.values();
+	}
+
+}
