@@ -138,11 +138,15 @@ public final class LockedSection {
 	}
 
 	/**
-	 * Set what to check when the locked code has returned.
-	 * @param check throws an exception for the caller
+	 * Add something to check when the locked code has returned.
+	 * @param check may throw an exception for the caller
 	 */
-	public void setResultCheck(Runnable check) {
-		this.resultCheck = check;
+	public void addResultCheck(Runnable check) {
+		Runnable earlier = this.resultCheck;
+		this.resultCheck = (earlier != null) ? () -> {
+			earlier.run();
+			check.run();
+		} : check;
 	}
 
 	/**

@@ -58,6 +58,16 @@ record Acquisition(Collection<LockSpec> specs, @Nullable MethodInvocation call) 
 	}
 
 	/**
+	 * Return a value that is equal for all calls of a method, or for all locks with a
+	 * name that do not come from an annotation.
+	 */
+	Object origin() {
+		return (this.call != null)
+				? List.of(this.call.getMethod(), Objects.requireNonNullElse(this.call.getThis(), this).getClass())
+				: first().name();
+	}
+
+	/**
 	 * Describe the locks and their method for a message.
 	 */
 	String describe() {

@@ -158,6 +158,13 @@ final class PersistenceContexts {
 	}
 
 	/**
+	 * Return whether the contexts are known to have changes that are not written yet.
+	 */
+	boolean hasChanges() {
+		return this.settings.reloadEntities() && ofHibernate().keySet().stream().anyMatch(HibernateContext::hasChanges);
+	}
+
+	/**
 	 * Return the connections that Hibernate holds for the persistence contexts.
 	 */
 	List<Connection> connections() {

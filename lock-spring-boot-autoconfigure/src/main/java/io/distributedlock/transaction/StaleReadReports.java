@@ -1,10 +1,8 @@
 package io.distributedlock.transaction;
 
 import java.util.List;
-import java.util.Objects;
 
 import io.distributedlock.internal.Warnings;
-import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
@@ -66,11 +64,8 @@ final class StaleReadReports {
 	}
 
 	private boolean isFirst(Acquisition acquisition, String topic) {
-		MethodInvocation call = acquisition.call();
-		return (call != null)
-				? this.byMethod.isFirst(
-						List.of(call.getMethod(), Objects.requireNonNullElse(call.getThis(), this).getClass(), topic))
-				: this.byName.isFirst(List.of(acquisition.first().name(), topic));
+		return ((acquisition.call() != null) ? this.byMethod : this.byName)
+			.isFirst(List.of(acquisition.origin(), topic));
 	}
 
 	private static String scope(Acquisition acquisition) {

@@ -43,7 +43,7 @@ import org.springframework.util.ClassUtils;
  * context of its caller, if the method has its own.
  * <li>{@link #beforeAcquire} checks whether the thread may use stale data under the lock.
  * <li>{@link #beginLockedCode} keeps the locked code from using entities as they were
- * before the lock.
+ * before the lock, and warns if it joins a completed transaction.
  * <li>{@link #postponeRelease} keeps the lock until the transaction has completed.
  * </ol>
  * The first step applies to annotated methods only. For subscriptions, see
@@ -75,6 +75,8 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	private final @Nullable PersistenceContexts contexts;
 
+	private final LateWrites lateWrites;
+
 	private ThreadFences fences = new ThreadFences(null, new StaticListableBeanFactory());
 
 	/**
@@ -103,6 +105,7 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 		this.ownPersistenceContext = settings.ownPersistenceContext();
 		this.contexts = ThreadResources.JPA_PRESENT ? new PersistenceContexts(settings, reports, beans) : null;
 		this.staleReads = new StaleReadCheck(reports, this.contexts);
+		this.lateWrites = new LateWrites(ownTransactions, () -> this.contexts != null && this.contexts.hasChanges());
 	}
 
 	/**
@@ -216,6 +219,20 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	@Override
 	public @Nullable Runnable beginLockedCode(Collection<LockSpec> specs, boolean acquired) {
+		Runnable end = watchEntities(specs, acquired);
+		TransactionLocks completed = TransactionLocks.completed();
+		Runnable check = (completed != null) ? this.lateWrites.check(new Acquisition(specs, invocation()), completed)
+				: null;
+		if (check == null || end == null) {
+			return (check != null) ? check : end;
+		}
+		return () -> {
+			end.run();
+			check.run();
+		};
+	}
+
+	private @Nullable Runnable watchEntities(Collection<LockSpec> specs, boolean acquired) {
 		if (this.contexts == null || ThreadResources.all().isEmpty()) {
 			return null;
 		}

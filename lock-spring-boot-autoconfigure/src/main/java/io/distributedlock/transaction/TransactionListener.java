@@ -25,6 +25,7 @@ record TransactionListener(Object manager, ThreadFences fences) implements Trans
 	public void afterBegin(TransactionExecution transaction, @Nullable Throwable beginFailure) {
 		if (beginFailure == null) {
 			ThreadCommits.begun(transaction);
+			TransactionLocks.begun(transaction);
 		}
 		if (beginFailure == null && TransactionLocks.isOpen()) {
 			// A reactive transaction may begin on a thread that has a blocking one

@@ -1,9 +1,11 @@
 package io.distributedlock.transaction;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.transaction.resource.ThreadResources;
@@ -66,6 +68,12 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	private boolean committed;
 
+	/**
+	 * The names of the transactions that have begun since this one has completed, or null
+	 * before that. From then on, this record is a resource of the thread.
+	 */
+	private @Nullable Set<String> followers;
+
 	private Map<Object, Object> resourcesAtSuspension = Map.of();
 
 	private TransactionLocks(@Nullable Object manager, @Nullable TransactionExecution execution) {
@@ -107,6 +115,52 @@ final class TransactionLocks implements TransactionSynchronization {
 	 */
 	static boolean ownsResources() {
 		return state() != State.NONE;
+	}
+
+	/**
+	 * Return the record of the transaction that code on this thread would join, if that
+	 * has already been committed or rolled back. Spring's flags cannot tell: they show an
+	 * open transaction in {@code afterCommit}, and in code that has joined a completed
+	 * one.
+	 */
+	static @Nullable TransactionLocks completed() {
+		for (Object resource : ThreadResources.all().values()) {
+			if (resource instanceof TransactionLocks locks) {
+				// The thread may have suspended it, with or without a new transaction
+				boolean suspended = state() == State.EMPTY
+						|| (isOpen() && current().execution != null && current().followers == null);
+				return suspended ? null : locks;
+			}
+		}
+		return null;
+	}
+
+	/**
+	 * Return whether the thread runs code that has joined an existing transaction after
+	 * its synchronizations had ended, and is not read-only.
+	 */
+	static boolean isJoinedForWriting() {
+		return isOpen() && current().execution == null
+				&& !TransactionSynchronizationManager.isCurrentTransactionReadOnly();
+	}
+
+	/**
+	 * Tell the completed transactions of the thread that a new one has begun.
+	 */
+	static void begun(TransactionExecution transaction) {
+		for (Object resource : ThreadResources.all().values()) {
+			if (resource instanceof TransactionLocks locks && locks.followers != null
+					&& transaction.isNewTransaction()) {
+				locks.followers.add(transaction.getTransactionName());
+			}
+		}
+	}
+
+	/**
+	 * Return whether a transaction with a name has begun since this one has completed.
+	 */
+	boolean wasFollowedBy(String name) {
+		return this.followers != null && this.followers.contains(name);
 	}
 
 	/**
@@ -214,6 +268,14 @@ final class TransactionLocks implements TransactionSynchronization {
 		return resources;
 	}
 
+	/**
+	 * Comes first, so that the completion is known to all other synchronizations.
+	 */
+	@Override
+	public int getOrder() {
+		return HIGHEST_PRECEDENCE;
+	}
+
 	@Override
 	public void suspend() {
 		this.resourcesAtSuspension = Map.copyOf(ThreadResources.all());
@@ -266,29 +328,38 @@ final class TransactionLocks implements TransactionSynchronization {
 	@Override
 	public void afterCommit() {
 		this.committed = true;
+		awaitListeners();
 	}
 
 	@Override
 	public void afterCompletion(int status) {
+		// After some failures, the manager does not tell its listeners
+		if (status != STATUS_UNKNOWN) {
+			awaitListeners();
+		}
 		try {
 			// Code that has joined a completed transaction ends with an unknown status,
 			// as a failed commit does. Only the former has passed afterCommit.
 			runActions(0, status == STATUS_COMMITTED || (status == STATUS_UNKNOWN && this.committed));
 		}
 		finally {
-			completed(this, status);
+			releaseIfLast(this);
 		}
 	}
 
-	private void completed(TransactionSynchronization synchronization, int status) {
-		if (synchronization != this.last || !areKept()) {
-			return;
-		}
-		// After some failures, the manager does not tell its listeners
-		if (this.execution != null && status != STATUS_UNKNOWN) {
+	/**
+	 * Stay bound to the thread until {@link #afterAllSynchronizations}, if that will be
+	 * called.
+	 */
+	private void awaitListeners() {
+		if (this.followers == null && this.execution != null && !this.execution.isCompleted()) {
+			this.followers = new HashSet<>();
 			TransactionSynchronizationManager.bindResource(this.execution, this);
 		}
-		else {
+	}
+
+	private void releaseIfLast(TransactionSynchronization synchronization) {
+		if (synchronization == this.last && this.followers == null) {
 			release();
 		}
 	}
@@ -303,6 +374,9 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	private void release() {
+		if (!areKept()) {
+			return;
+		}
 		TransactionLocks open = ofOpenTransactionAround();
 		if (open != null) {
 			open.releases.addAll(this.releases);
@@ -378,7 +452,7 @@ final class TransactionLocks implements TransactionSynchronization {
 
 		@Override
 		public void afterCompletion(int status) {
-			completed(this, status);
+			releaseIfLast(this);
 		}
 
 	}

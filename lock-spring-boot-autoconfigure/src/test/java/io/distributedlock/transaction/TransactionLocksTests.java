@@ -365,8 +365,10 @@ class TransactionLocksTests {
 			transactionManager.setTransactionSynchronization(AbstractPlatformTransactionManager.SYNCHRONIZATION_NEVER);
 			return transactionManager;
 		})
-			.run((context) -> assertThat(output).containsOnlyOnce("Transaction manager 'silent' has no transaction "
-					+ "synchronization: locks that are released inside its transactions are free before the commit"));
+			.run((context) -> assertThat(output)
+				.containsOnlyOnce("Transaction manager 'silent' has no transaction "
+						+ "synchronization: locks that are released inside its transactions are free before the commit")
+				.contains("Kafka record that comes again is dropped"));
 	}
 
 	private void run(Scenario scenario) {

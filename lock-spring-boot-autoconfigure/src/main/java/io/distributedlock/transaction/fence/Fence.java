@@ -5,10 +5,13 @@ import java.security.SecureRandom;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 
 import io.distributedlock.Hashes;
 import io.distributedlock.LockLease;
+import io.distributedlock.LockedSection;
+import org.aopalliance.intercept.MethodInvocation;
 
 /**
  * One holder of a fenced lock.
@@ -21,14 +24,19 @@ import io.distributedlock.LockLease;
  * @param token the fencing token
  * @param applies whether the transactions of the thread still run under this lease
  * @param urls the JDBC URLs of the databases in which the holder has announced itself
+ * @param origin the locked method, or else the name of the lock
+ * @param readReplica whether a transaction of the holder has run on a replica
  */
-record Fence(String key, String id, long holder, long token, BooleanSupplier applies, Set<String> urls) {
+record Fence(String key, String id, long holder, long token, BooleanSupplier applies, Set<String> urls, Object origin,
+		AtomicBoolean readReplica) {
 
 	private static final SecureRandom RANDOM = new SecureRandom();
 
 	static Fence of(String keyPrefix, String key, LockLease lease, BooleanSupplier applies) {
+		LockedSection section = LockedSection.current();
+		MethodInvocation call = (section != null) ? section.invocation() : null;
 		return new Fence(key, hash(keyPrefix + "{" + key), RANDOM.nextLong(), lease.fencingToken(), applies,
-				new HashSet<>());
+				new HashSet<>(), (call != null) ? call.getMethod() : lease.name(), new AtomicBoolean());
 	}
 
 	private static String hash(String text) {

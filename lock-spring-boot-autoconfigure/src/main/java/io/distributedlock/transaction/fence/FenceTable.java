@@ -176,18 +176,23 @@ final class FenceTable {
 	}
 
 	/**
-	 * Return whether the database refuses the writes of a transaction that was declared
-	 * read-only. PostgreSQL then refuses row locks, too. The others are asked only
-	 * whether they are a replica, whose rows may be older than the announcement.
+	 * Return what the database allows a transaction that was declared read-only.
+	 * PostgreSQL may refuse its writes, and then its row locks, too. The others are asked
+	 * only whether they are a replica.
 	 */
-	boolean refusesWrites(Connection connection) throws SQLException {
-		String condition = switch (this.database) {
+	Access access(Connection connection) throws SQLException {
+		// A row means that writes are refused, and its value whether this is a replica
+		Long replica = switch (this.database) {
 			case H2 -> null;
-			case POSTGRESQL -> "where current_setting('transaction_read_only') = 'on'";
-			case MYSQL, MARIADB -> "from dual where concat(@@read_only) not in ('0', 'OFF') "
-					+ "or concat(@@innodb_read_only) not in ('0', 'OFF')";
+			case POSTGRESQL -> query(connection,
+					"select pg_is_in_recovery()::int where current_setting('transaction_read_only') = 'on'");
+			case MYSQL, MARIADB -> query(connection, "select 1 from dual where concat(@@read_only) not in ('0', 'OFF') "
+					+ "or concat(@@innodb_read_only) not in ('0', 'OFF')");
 		};
-		return condition != null && query(connection, "select 1 " + condition) != null;
+		if (replica == null) {
+			return Access.WRITABLE;
+		}
+		return (replica == 1) ? Access.REPLICA : Access.READ_ONLY;
 	}
 
 	StallLimit stallLimit() {
@@ -247,6 +252,16 @@ final class FenceTable {
 		for (int i = 0; i < arguments.length; i++) {
 			statement.setObject(i + 1, arguments[i]);
 		}
+	}
+
+	/**
+	 * What a transaction may do. The rows of a replica may be older than the
+	 * announcement.
+	 */
+	enum Access {
+
+		WRITABLE, READ_ONLY, REPLICA
+
 	}
 
 }

@@ -14,6 +14,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.fence.FenceTable.Access;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
@@ -175,9 +176,14 @@ final class FencedSource {
 		try {
 			FenceTable table = table(connection);
 			// Not every driver enforces read-only, so the declaration alone is not enough
-			if (transaction.isReadOnly()
-					&& (isRoutedElsewhere(connection, fences) || table.refusesWrites(connection))) {
-				return;
+			if (transaction.isReadOnly()) {
+				Access access = isRoutedElsewhere(connection, fences) ? Access.REPLICA : table.access(connection);
+				if (access == Access.REPLICA) {
+					fences.forEach((fence) -> fence.readReplica().set(true));
+				}
+				if (access != Access.WRITABLE) {
+					return;
+				}
 			}
 			if (keepsConnection) {
 				table.stallLimit().begin(connection);

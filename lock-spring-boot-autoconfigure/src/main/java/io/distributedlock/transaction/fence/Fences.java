@@ -1,5 +1,6 @@
 package io.distributedlock.transaction.fence;
 
+import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -25,6 +26,7 @@ import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionStatus;
+import org.springframework.util.ClassUtils;
 
 /**
  * The fenced locks of each thread, and the transaction managers that check them. Created
@@ -160,7 +162,7 @@ public final class Fences {
 			}
 		};
 		if (section != null && scoped) {
-			section.setResultCheck(check);
+			section.addResultCheck(check);
 			return null;
 		}
 		return check;
@@ -183,6 +185,18 @@ public final class Fences {
 			logger.warn(("Lock '%s' is fenced, but was released without a transaction, so nothing that its holder "
 					+ "wrote was checked. Use a TransactionTemplate inside the lock. This is reported once.")
 				.formatted(LockException.printable(lease.key())));
+		}
+	}
+
+	private void warnIfReplicaWasRead(Fence fence) {
+		if (fence.readReplica().get() && this.warnings.isFirst(List.of("replica", fence.origin()))) {
+			logger
+				.warn(("Lock '%s' is fenced, but %s writes after it has read from a replica, which may lack the changes "
+						+ "of the last holder. The write can then undo them. Read and write in one transaction that is not "
+						+ "read-only: put @Transactional on the locked method, or use one TransactionTemplate. "
+						+ "This is reported once.")
+					.formatted(LockException.printable(fence.key()), (fence.origin() instanceof Method method)
+							? ClassUtils.getQualifiedMethodName(method) : "its code"));
 		}
 	}
 
@@ -224,6 +238,9 @@ public final class Fences {
 			this.threads.remove();
 		}
 		else {
+			if (!transaction.isReadOnly()) {
+				thread.fences.values().forEach(this::warnIfReplicaWasRead);
+			}
 			source.check(new ArrayList<>(thread.fences.values()), transaction, outermost,
 					(refusal) -> this.refusals.put(transaction, refusal));
 		}

@@ -3,14 +3,17 @@ package io.distributedlock.transaction.hibernate;
 import java.sql.Connection;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 
 import io.distributedlock.InternalApi;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.PersistenceException;
 import org.hibernate.ConnectionReleaseMode;
+import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.engine.spi.Status;
 import org.hibernate.resource.jdbc.spi.LogicalConnectionImplementor;
 import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +28,8 @@ import org.jspecify.annotations.Nullable;
 public final class HibernateContext {
 
 	private static final String LOCKED_FIRST = HibernateContext.class.getName() + ".lockedFirst";
+
+	private static final int MAX_COMPARED = 100;
 
 	private final SessionImplementor session;
 
@@ -147,6 +152,20 @@ public final class HibernateContext {
 	 */
 	public void returnConnection() {
 		this.session.getJdbcCoordinator().getLogicalConnection().manualDisconnect();
+	}
+
+	/**
+	 * Return whether one of the latest entities is new, changed or removed, and not
+	 * written yet. Hibernate's own dirty check would run the callbacks of entities.
+	 * @return whether such a change was found
+	 */
+	public boolean hasChanges() {
+		Map.Entry<Object, EntityEntry>[] all = this.session.getPersistenceContextInternal()
+			.reentrantSafeEntityEntries();
+		return Arrays.stream(all, Math.max(all.length - MAX_COMPARED, 0), all.length)
+			.anyMatch((each) -> LoadedEntity.hasRow(this.session, each.getKey(), each.getValue())
+					? new LoadedEntity(this.session, each.getKey()).hasChanges()
+					: each.getValue().getStatus() == Status.DELETED || !each.getValue().isExistsInDatabase());
 	}
 
 	/**

@@ -34,6 +34,7 @@ import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.test.Simulation;
 import io.distributedlock.test.TestLocks;
 import io.distributedlock.test.TestLocksAutoConfiguration;
+import io.distributedlock.testsupport.OwnLog;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.junit.jupiter.api.AfterAll;
@@ -491,6 +492,37 @@ class FenceTests {
 	}
 
 	@Test
+	void onlyAWriteAfterAReadFromAReplicaIsReported() {
+		LazyConnectionDataSourceProxy source = new LazyConnectionDataSourceProxy(SOURCE);
+		source.setReadOnlyDataSource(database());
+		runner(source).withUserConfiguration(Transactions.class, Counter.class).run((context) -> {
+			JdbcTransactionManager manager = context.getBean(JdbcTransactionManager.class);
+			TransactionTemplate readOnly = new TransactionTemplate(manager);
+			readOnly.setReadOnly(true);
+			Runnable read = () -> readOnly
+				.executeWithoutResult((status) -> new JdbcTemplate(source).execute("select 1"));
+			Runnable write = () -> commit(manager,
+					() -> new JdbcTemplate(source).update("update counter set amount = 1"));
+			Counter counter = context.getBean(Counter.class);
+			try (OwnLog log = new OwnLog()) {
+				counter.run(() -> runAll(read, write));
+				counter.runSteps(write, read);
+				counter.runSteps(write);
+				assertThat(log.warnings()).isEmpty();
+				counter.runSteps(read, write);
+				counter.runSteps(read, write);
+				try (LockLease lease = context.getBean(LockOperations.class).acquire(LOCK)) {
+					runAll(read, write);
+				}
+				assertThat(log.warnings()).satisfiesExactly(
+						(warning) -> assertThat(warning).contains("'counter::1'",
+								"Counter.runSteps writes after it has read from a replica", "@Transactional"),
+						(warning) -> assertThat(warning).contains("its code writes after it has read from a replica"));
+			}
+		});
+	}
+
+	@Test
 	void managerThatCannotBeFencedMustBeLeftOut() {
 		ApplicationContextRunner runner = runner(SOURCE).withBean("messages", PlatformTransactionManager.class,
 				() -> mock(PlatformTransactionManager.class));
@@ -619,6 +651,10 @@ class FenceTests {
 			.update("update distributed_lock_fence set holder = 0");
 	}
 
+	private static void runAll(Runnable... steps) {
+		List.of(steps).forEach(Runnable::run);
+	}
+
 	private static void increment() {
 		SQL.update("update counter set amount = amount + 1");
 	}
@@ -657,6 +693,11 @@ class FenceTests {
 
 		@DistributedLock(name = "counter", key = "1", fenced = true)
 		void runWithoutTransaction() {
+		}
+
+		@DistributedLock(name = "counter", key = "1", fenced = true)
+		void runSteps(Runnable... steps) {
+			runAll(steps);
 		}
 
 		@DistributedLock(name = "counter", key = "1", fenced = true)

@@ -5,12 +5,16 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicReference;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import com.zaxxer.hikari.HikariDataSource;
 import io.distributedlock.application.combinations.Cell.Lock;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.test.TestLocksAutoConfiguration;
 import jakarta.persistence.EntityManagerFactory;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 import org.springframework.aop.interceptor.AsyncUncaughtExceptionHandler;
 import org.springframework.boot.test.util.TestPropertyValues;
@@ -45,6 +49,10 @@ final class Application implements AutoCloseable {
 
 	final AtomicReference<@Nullable Throwable> asyncFailure = new AtomicReference<>();
 
+	final ListAppender<ILoggingEvent> lateWrites = new ListAppender<>();
+
+	private final Logger logger = (Logger) LoggerFactory.getLogger("io.distributedlock.transaction.LateWrites");
+
 	final @Nullable EntityManagerFactory factory;
 
 	final PlatformTransactionManager manager;
@@ -74,6 +82,8 @@ final class Application implements AutoCloseable {
 		this.context.register(Features.class, Listeners.class, TestLocksAutoConfiguration.class,
 				DistributedLockAutoConfiguration.class);
 		this.context.refresh();
+		this.lateWrites.start();
+		this.logger.addAppender(this.lateWrites);
 	}
 
 	static Class<? extends Methods> typeOf(Lock lock) {
@@ -99,6 +109,7 @@ final class Application implements AutoCloseable {
 
 	@Override
 	public void close() {
+		this.logger.detachAppender(this.lateWrites);
 		this.context.close();
 		if (this.factory != null) {
 			this.factory.close();

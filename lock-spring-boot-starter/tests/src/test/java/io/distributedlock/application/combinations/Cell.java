@@ -11,6 +11,10 @@ package io.distributedlock.application.combinations;
 record Cell(long id, Lock lock, Call call, End end) {
 
 	boolean isPossible() {
+		if (this.call == Call.JOINS_COMPLETED) {
+			// Nothing can be committed or rolled back any more
+			return this.end == End.COMMIT;
+		}
 		return switch (this.end) {
 			case OVERTAKEN -> this.lock.isFenced();
 			case CALLER_FAILS ->
@@ -53,13 +57,18 @@ record Cell(long id, Lock lock, Call call, End end) {
 		 */
 		AFTER_ANOTHER_LISTENER,
 
+		/**
+		 * After the commit, but without {@code REQUIRES_NEW}.
+		 */
+		JOINS_COMPLETED,
+
 		OPEN_IN_VIEW, ASYNC, RETRYABLE;
 
 		/**
 		 * Return whether the work is part of a transaction that began before the call.
 		 */
 		boolean joins() {
-			return this == CALLERS_TRANSACTION || this == NESTED || this == BEFORE_COMMIT;
+			return this == CALLERS_TRANSACTION || this == NESTED || this == BEFORE_COMMIT || this == JOINS_COMPLETED;
 		}
 
 	}

@@ -42,6 +42,14 @@ final class Rules {
 		return this.lockTokenLost;
 	}
 
+	/**
+	 * Return how many warnings say that the code has joined a completed transaction.
+	 */
+	int warningsOfLateWrites() {
+		Lock lock = this.cell.lock();
+		return (this.cell.call() == Call.JOINS_COMPLETED && lock != Lock.NO_LOCK && !lock.isFenced()) ? 1 : 0;
+	}
+
 	private @Nullable Class<? extends Throwable> attempt(End end) {
 		Lock lock = this.cell.lock();
 		Call call = this.cell.call();
@@ -61,7 +69,8 @@ final class Rules {
 		boolean transactional = call != Call.NO_TRANSACTION;
 		boolean rolledBack = transactional && (lost || end == End.EXCEPTION || end == End.ROLLBACK_ONLY
 				|| (end == End.CALLER_FAILS && call.joins()));
-		this.effects += (!rolledBack || commitsDespiteRollbackOnly(end)) ? 1 : 0;
+		boolean dropped = this.jpa && call == Call.JOINS_COMPLETED;
+		this.effects += ((!rolledBack && !dropped) || commitsDespiteRollbackOnly(end)) ? 1 : 0;
 		this.lockTokenLost = lost && lock == Lock.LOCK_TOKEN;
 		// 3. The caller learns of each failure, except a rollback that the code has
 		// asked of its own transaction

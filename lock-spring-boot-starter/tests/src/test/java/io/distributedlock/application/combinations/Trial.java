@@ -74,6 +74,7 @@ final class Trial {
 			this.token = this.locks.execute(this.spec, (lease) -> lease.toLockToken(Duration.ofHours(1), null));
 		}
 		Rules rules = new Rules(this.cell, this.application.factory != null);
+		this.application.lateWrites.list.clear();
 		for (End end : List.of(this.cell.end(), End.COMMIT)) {
 			this.nextEnd.set(end);
 			Throwable failure = catchThrowable(this::call);
@@ -86,6 +87,7 @@ final class Trial {
 			this.application.executor.submit(this::assertNothingIsLeftOnTheThread).get();
 			assertThat(this.application.pool.getHikariPoolMXBean().getActiveConnections()).isZero();
 		}
+		assertThat(this.application.lateWrites.list).hasSize(rules.warningsOfLateWrites());
 		if (this.token != null && !rules.isLockTokenLost()) {
 			this.locks.release(this.spec, this.token);
 		}
@@ -102,6 +104,7 @@ final class Trial {
 			case NESTED -> inTransaction(() -> this.methods.nested(work));
 			case BEFORE_COMMIT -> inTransaction(() -> publish(new BeforeCommit(() -> this.methods.required(work))));
 			case AFTER_COMMIT, AFTER_ANOTHER_LISTENER -> afterCommit(() -> this.methods.requiresNew(work));
+			case JOINS_COMPLETED -> afterCommit(() -> this.methods.required(work));
 			case OPEN_IN_VIEW -> inView(() -> this.methods.required(work));
 			case ASYNC -> async(work);
 			case RETRYABLE -> this.methods.retryable(work);
@@ -227,7 +230,7 @@ final class Trial {
 	private boolean isMarked() {
 		String method = switch (this.cell.call()) {
 			case NO_TRANSACTION -> "bare";
-			case OWN_TRANSACTION, CALLERS_TRANSACTION, BEFORE_COMMIT, OPEN_IN_VIEW -> "required";
+			case OWN_TRANSACTION, CALLERS_TRANSACTION, BEFORE_COMMIT, JOINS_COMPLETED, OPEN_IN_VIEW -> "required";
 			case REQUIRES_NEW, AFTER_COMMIT, AFTER_ANOTHER_LISTENER -> "requiresNew";
 			case NESTED -> "nested";
 			case ASYNC -> "async";

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -35,6 +36,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.EnumSource.Mode;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -187,6 +190,19 @@ class FenceIntegrationTests {
 				.isInstanceOfAny(LockLostException.class, DataAccessException.class);
 		}
 		assertThat(balance()).isZero();
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void readOnlyTransactionOnThePrimaryIsNotTakenForOneOnAReplica(CapturedOutput output) {
+		TransactionTemplate readOnly = this.jdbc.transaction();
+		readOnly.setReadOnly(true);
+		try (LockLease lease = this.jdbc.locks().acquire(WALLET)) {
+			long balance = readOnly.execute((status) -> this.jdbc.balances.read(1));
+			this.jdbc.transaction().executeWithoutResult((status) -> this.jdbc.balances.write(1, balance + 1));
+		}
+		assertThat(balance()).isOne();
+		assertThat(output).doesNotContain("read from a replica");
 	}
 
 	@Test

@@ -1,0 +1,93 @@
+package io.distributedlock.transaction;
+
+import java.util.function.BooleanSupplier;
+
+import io.distributedlock.LockedSection;
+import io.distributedlock.internal.Warnings;
+import org.aopalliance.intercept.MethodInvocation;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.transaction.TransactionDefinition;
+
+/**
+ * Warns of locked code that joins a transaction after its commit or rollback, as the code
+ * of a {@code @TransactionalEventListener} does. JPA drops such writes, and JDBC commits
+ * them when Spring resets the connection, after the release.
+ * <p>
+ * Much of this code only sends a message, or calls a method with {@code REQUIRES_NEW}. So
+ * a warning needs a sign of a write: a joined transaction that is not read-only, or an
+ * entity that stays changed.
+ */
+final class LateWrites {
+
+	private static final Log logger = LogFactory.getLog(LateWrites.class);
+
+	private final Warnings warnings = new Warnings();
+
+	private final OwnTransactions ownTransactions;
+
+	/**
+	 * Tells whether the thread has JPA entities whose changes are not written.
+	 */
+	private final BooleanSupplier changedEntities;
+
+	LateWrites(OwnTransactions ownTransactions, BooleanSupplier changedEntities) {
+		this.ownTransactions = ownTransactions;
+		this.changedEntities = changedEntities;
+	}
+
+	/**
+	 * Check code that has just got its locks.
+	 * @param completed the completed transaction of the thread
+	 * @return an action for the release of the locks, or null
+	 */
+	@Nullable Runnable check(Acquisition acquisition, TransactionLocks completed) {
+		MethodInvocation call = acquisition.call();
+		TransactionDefinition own = (call != null) ? this.ownTransactions.definition(call) : null;
+		BooleanSupplier wrote;
+		if (call != null && own != null) {
+			if (own.isReadOnly() || this.ownTransactions.isDeclaredIndependent(call)) {
+				return null;
+			}
+			// With another transaction manager, the method begins its own transaction
+			String name = this.ownTransactions.transactionName(call);
+			wrote = () -> name == null || !completed.wasFollowedBy(name);
+		}
+		else if (TransactionLocks.isJoinedForWriting()) {
+			warn(acquisition);
+			return null;
+		}
+		else if (this.changedEntities.getAsBoolean()) {
+			// The changes are those of the caller
+			return null;
+		}
+		else {
+			wrote = () -> TransactionLocks.completed() != null && this.changedEntities.getAsBoolean();
+		}
+		Runnable check = () -> {
+			if (wrote.getAsBoolean()) {
+				warn(acquisition);
+			}
+		};
+		LockedSection section = LockedSection.current();
+		if (section != null && call != null) {
+			// A refused duplicate releases its locks, too, but its method has not run
+			section.addResultCheck(check);
+			return null;
+		}
+		return check;
+	}
+
+	private void warn(Acquisition acquisition) {
+		if (this.warnings.isFirst(acquisition.origin())) {
+			logger.warn(("Lock %s has joined a transaction that has already completed, as in a "
+					+ "@TransactionalEventListener. JPA drops its writes, and JDBC commits them only after the release, "
+					+ "so updates are lost, even if onceFor records a success. Give the locked code a transaction with "
+					+ "REQUIRES_NEW, or mark its transaction as readOnly if it writes nothing. This is reported once.")
+				.formatted(acquisition.describe()));
+		}
+	}
+
+}
