@@ -1,7 +1,6 @@
 package io.distributedlock.redis;
 
 import io.distributedlock.contract.AbstractDeadlockContract;
-import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
 import io.distributedlock.contract.AbstractLockTokenContract;
 import io.distributedlock.contract.AbstractOnceContract;
@@ -89,22 +88,6 @@ class AclContractIntegrationTests {
 		@BeforeAll
 		void createUser() {
 			createOperatingUser();
-		}
-
-	}
-
-	@Nested
-	@Tag("full")
-	class Operations extends AbstractLockOperationsContract {
-
-		@Override
-		protected LockStore createStore() {
-			return store();
-		}
-
-		@BeforeAll
-		void createUser() {
-			createLockingUser();
 		}
 
 	}

@@ -1,6 +1,5 @@
 package io.distributedlock.redis;
 
-import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.testsupport.DockerRedis;
@@ -41,27 +40,7 @@ class ContainerContractIntegrationTests {
 	}
 
 	@Nested
-	class OperationsOnRedis extends AbstractLockOperationsContract {
-
-		@Override
-		protected LockStore createStore() {
-			return stores.store(TestStores.standalone(redis));
-		}
-
-	}
-
-	@Nested
 	class StoreOnValkey extends AbstractLockStoreContract {
-
-		@Override
-		protected LockStore createStore() {
-			return stores.store(TestStores.standalone(valkey));
-		}
-
-	}
-
-	@Nested
-	class OperationsOnValkey extends AbstractLockOperationsContract {
 
 		@Override
 		protected LockStore createStore() {

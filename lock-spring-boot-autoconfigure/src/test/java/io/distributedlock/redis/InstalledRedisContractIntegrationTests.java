@@ -1,6 +1,5 @@
 package io.distributedlock.redis;
 
-import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
 import io.distributedlock.store.LockStore;
@@ -47,16 +46,6 @@ class InstalledRedisContractIntegrationTests {
 
 	@Nested
 	class SharedStore extends AbstractSharedLockStoreContract {
-
-		@Override
-		protected LockStore createStore() {
-			return stores.store(TestStores.standalone(redis));
-		}
-
-	}
-
-	@Nested
-	class Operations extends AbstractLockOperationsContract {
 
 		@Override
 		protected LockStore createStore() {

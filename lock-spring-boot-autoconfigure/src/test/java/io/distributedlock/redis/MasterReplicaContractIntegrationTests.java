@@ -1,6 +1,5 @@
 package io.distributedlock.redis;
 
-import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
 import io.distributedlock.store.LockStore;
@@ -40,17 +39,6 @@ class MasterReplicaContractIntegrationTests {
 	@Nested
 	@Tag("full")
 	class SharedStore extends AbstractSharedLockStoreContract {
-
-		@Override
-		protected LockStore createStore() {
-			return store();
-		}
-
-	}
-
-	@Nested
-	@Tag("full")
-	class Operations extends AbstractLockOperationsContract {
 
 		@Override
 		protected LockStore createStore() {

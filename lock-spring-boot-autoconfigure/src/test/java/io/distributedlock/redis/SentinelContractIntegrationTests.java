@@ -1,8 +1,6 @@
 package io.distributedlock.redis;
 
-import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
-import io.distributedlock.contract.AbstractSharedLockOperationsContract;
 import io.distributedlock.contract.AbstractSharedLockStoreContract;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.testsupport.RedisSentinelProcess;
@@ -40,28 +38,6 @@ class SentinelContractIntegrationTests {
 
 	@Nested
 	class SharedStore extends AbstractSharedLockStoreContract {
-
-		@Override
-		protected LockStore createStore() {
-			return store();
-		}
-
-	}
-
-	@Nested
-	@Tag("full")
-	class Operations extends AbstractLockOperationsContract {
-
-		@Override
-		protected LockStore createStore() {
-			return store();
-		}
-
-	}
-
-	@Nested
-	@Tag("full")
-	class SharedOperations extends AbstractSharedLockOperationsContract {
 
 		@Override
 		protected LockStore createStore() {

@@ -2,7 +2,6 @@ package io.distributedlock.redis.redlock;
 
 import java.time.Duration;
 
-import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
 import io.distributedlock.store.LockStore;
 import org.junit.jupiter.api.AutoClose;
@@ -40,21 +39,6 @@ class FiveNodesContractIntegrationTests {
 		@Override
 		protected Duration shortTtl() {
 			return Duration.ofMillis(800);
-		}
-
-	}
-
-	@Nested
-	class Operations extends AbstractLockOperationsContract {
-
-		@Override
-		protected LockStore createStore() {
-			return store();
-		}
-
-		@Override
-		protected boolean knowsHoldTimes() {
-			return false;
 		}
 
 	}

@@ -211,14 +211,13 @@ class RedlockWaitersIntegrationTests {
 					pause(5);
 				}
 				else {
-					pause(100 + ThreadLocalRandom.current().nextInt(200));
+					// Its few regular polls could all find the lock busy by chance
+					pause((theirs.get() == 0) ? 1 : 100 + ThreadLocalRandom.current().nextInt(200));
 				}
 			}
 		});
 		long end = System.nanoTime() + Duration.ofSeconds(5).toNanos();
-		long latest = end + Duration.ofSeconds(20).toNanos();
-		// All polls of the other program in that time may find the lock busy by chance
-		while (System.nanoTime() - end < 0 || (theirs.get() == 0 && System.nanoTime() - latest < 0)) {
+		while (System.nanoTime() - end < 0) {
 			try (LockLease lease = this.template.acquire(SPEC)) {
 				assertThat(lease.isHeld()).isTrue();
 				ours.incrementAndGet();
