@@ -103,7 +103,7 @@
 		<spring-boot.aot.skip>true</spring-boot.aot.skip>
 		<spring-boot.run.skip>true</spring-boot.run.skip>
 		<surefire.excluded-tests>**/upgrade/*</surefire.excluded-tests>
-		<test.excluded-groups>faults | (full &amp; !representative) | models | soak</test.excluded-groups>
+		<test.excluded-groups>faults | (full &amp; !representative) | models | soak | timed</test.excluded-groups>
 		<!-- Test processes at a time -->
 		<test.forks>2</test.forks>
 		<unit-test.forks>1</unit-test.forks>
@@ -506,10 +506,8 @@
 			<properties>
 				<failsafe.skip>false</failsafe.skip>
 				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
-				<test.excluded-groups>faults | models | soak</test.excluded-groups>
+				<test.excluded-groups>faults | models | soak | timed</test.excluded-groups>
 				<spring-boot.aot.skip>false</spring-boot.aot.skip>
-				<!-- Many of these tests wait while others compute -->
-				<test.forks>4</test.forks>
 			</properties>
 			<build>
 				<plugins>

@@ -14,19 +14,35 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  verify:
-    name: Verify (JDK ${{ matrix.java }})
+  steps:
+    name: List the steps
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(.ci/run --list | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+
+  run:
+    name: ${{ matrix.step }} (JDK ${{ matrix.java }})
+    needs: steps
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
+        step: ${{ fromJSON(needs.steps.outputs.names) }}
+        java: [17]
+        exclude:
+          - step: full
         include:
-          - java: 17
+          - step: full
+            java: 25
           # The only one of them on which a monitor pins a virtual thread
-          - java: 21
-          - java: 25
-            options: -Pfull
+          - step: plain
+            java: 21
     steps:
       - uses: actions/checkout@v5
         with:
@@ -36,35 +52,10 @@ jobs:
           distribution: temurin
           java-version: ${{ matrix.java }}
           cache: maven
-      - name: Verify without optional programs
-        if: ${{ !matrix.options }}
-        run: .ci/bare mvn -B -ntp verify
-      - name: Install the programs that the long tests need
-        if: matrix.options
-        run: |
-          sudo apt-get update
-          sudo apt-get install -y --no-install-recommends redis-server postgresql mariadb-server prometheus lua5.4
-          command -v chromedriver || sudo apt-get install -y --no-install-recommends chromium chromium-driver
-      - name: Verify with all tests
-        if: matrix.options
-        run: mvn -B -ntp verify ${{ matrix.options }}
-      - name: Name the skipped tests
-        if: matrix.options
-        run: .ci/skipped-tests
-      - name: Run the fault campaign
-        if: matrix.options
-        run: .ci/campaign
-      - name: Test upgrades from earlier versions
-        if: matrix.options
-        run: .ci/upgrades && .ci/released-tests
-      - name: Test with the other versions of Spring Boot
-        if: matrix.options
-        run: |
-          .ci/spring-boot 3.5.0 LinkageTests
-          for version in 3.5.16 4.0.10 4.2.0; do .ci/spring-boot "$version"; done
-      - name: Test applications outside the build
-        if: matrix.java == 17
-        run: .ci/consumers
+      - name: Provide micromamba, which installs MySQL
+        if: matrix.step == 'full'
+        uses: mamba-org/setup-micromamba@v2
+      - run: .ci/run ${{ matrix.step }}
 
   release:
     name: Try a release

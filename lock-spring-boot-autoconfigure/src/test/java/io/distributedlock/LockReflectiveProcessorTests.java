@@ -1,5 +1,6 @@
 package io.distributedlock;
 
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aot.hint.RuntimeHints;
@@ -14,6 +15,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 class LockReflectiveProcessorTests {
 
 	@Test
+	@NeedsSpringBoot4("a predicate for hints of Spring Framework 7")
 	void fallbackMethodsCanBeInvoked() throws Exception {
 		RuntimeHints hints = new RuntimeHints();
 		new ReflectiveRuntimeHintsRegistrar().registerRuntimeHints(hints, Orders.class, Meta.class);

@@ -13,6 +13,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.util.ClassUtils;
@@ -23,6 +24,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Compares the API with {@code api.txt}. With {@code -Dapi.add=true}, additions are
  * written to that file.
  */
+@Tag("boot-neutral")
 class ApiTests {
 
 	private static final Path LIST = Path.of("api.txt");

@@ -20,6 +20,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests that {@link ApiTests} tell breaking changes from harmless ones.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class JavaApiTests {
 
 	@TempDir

@@ -15,6 +15,7 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -87,6 +88,7 @@ class AdviceOrderTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("@Retryable of Spring Framework 7")
 	void lockIsTakenAndReleasedForEachAttemptOfARetry() {
 		run((service) -> {
 			service.retryable();
@@ -96,6 +98,7 @@ class AdviceOrderTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("@Retryable of Spring Framework 7")
 	void lockThatIsNotAcquiredIsRetried() {
 		run((service) -> {
 			assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(service::busyRetryable);
@@ -104,6 +107,7 @@ class AdviceOrderTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("@ConcurrencyLimit of Spring Framework 7")
 	void lockIsTakenOnceTheConcurrencyLimitHasLetTheCallIn() {
 		run((service) -> {
 			CountDownLatch end = new CountDownLatch(1);
@@ -130,6 +134,7 @@ class AdviceOrderTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("@Retryable of Spring Framework 7")
 	void eachAttemptOfARetryHasALockAndATransactionOfItsOwn() {
 		run((service) -> {
 			service.retryableTransactional();
@@ -280,6 +285,7 @@ class AdviceOrderTests {
 
 		@DistributedLock(name = "busy")
 		@Retryable(maxRetries = 2, delay = 0)
+		@NeedsSpringBoot4("@Retryable of Spring Framework 7")
 		void busyRetryable() {
 			this.events.body();
 		}

@@ -19,6 +19,7 @@ import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.store.LockStore;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,6 +57,7 @@ import static org.mockito.BDDMockito.mock;
  * Tests for {@link DistributedLockAutoConfiguration}.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("internals")
 class DistributedLockAutoConfigurationTests {
 
 	private static final String CLOSED_PORT = "spring.data.redis.url=redis://127.0.0.1:1";

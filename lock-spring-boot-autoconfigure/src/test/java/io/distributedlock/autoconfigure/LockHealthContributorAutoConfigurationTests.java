@@ -1,5 +1,6 @@
 package io.distributedlock.autoconfigure;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -15,6 +16,7 @@ import static org.assertj.core.api.Assertions.entry;
 /**
  * Tests for {@link LockHealthContributorAutoConfiguration}.
  */
+@Tag("internals")
 class LockHealthContributorAutoConfigurationTests {
 
 	private final ApplicationContextRunner contextRunner = new ApplicationContextRunner()

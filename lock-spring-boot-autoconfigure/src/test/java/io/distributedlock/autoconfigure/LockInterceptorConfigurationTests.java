@@ -21,6 +21,7 @@ import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.interceptor.LockOverride;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,6 +57,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
  * Tests for {@link LockInterceptorConfiguration}.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("internals")
 class LockInterceptorConfigurationTests {
 
 	private final ApplicationContextRunner contextRunner = new ApplicationContextRunner()

@@ -35,6 +35,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for {@link LockMetricsAutoConfiguration} and
  * {@link LockObservationAutoConfiguration}.
  */
+@Tag("internals")
 class LockMetricsAutoConfigurationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("42").withName("orders").withWaitTime(Duration.ZERO);

@@ -44,6 +44,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests that a closing application context releases no lock under code that still runs.
  */
 @Timeout(60)
+@Tag("internals")
 class LockShutdownTests {
 
 	private static final LockSpec SPEC = LockSpec.of("work");

@@ -10,6 +10,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.interceptor.LockAdvisor;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -41,6 +42,7 @@ import static org.mockito.Mockito.mock;
  * Tests for {@link LockTransactionConfiguration}.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("internals")
 class LockTransactionConfigurationTests {
 
 	private static final LockSpec HARD = LockSpec.of("hard").withTtl(Duration.ofMillis(100)).withRenew(false);

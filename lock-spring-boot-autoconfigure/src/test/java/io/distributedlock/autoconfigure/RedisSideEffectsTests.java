@@ -36,6 +36,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
+@Tag("internals")
 class RedisSideEffectsTests {
 
 	private static final String HEALTH = "redisHealthContributor";

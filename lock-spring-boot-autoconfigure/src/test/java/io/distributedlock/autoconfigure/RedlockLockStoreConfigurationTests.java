@@ -33,6 +33,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for {@link RedlockLockStoreConfiguration}.
  */
 @Tag("full")
+@Tag("internals")
 class RedlockLockStoreConfigurationTests {
 
 	private static final String NODES = "distributed-lock.redlock.nodes=redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3";

@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
@@ -33,6 +34,8 @@ import static org.assertj.core.api.Assertions.assertThat;
  * compiler has done that.
  */
 @EnabledIfSystemProperty(named = "spring-boot.version", matches = ".+")
+@Tag("internals")
+@Tag("linkage")
 class LinkageTests {
 
 	/**

@@ -15,6 +15,7 @@ import io.distributedlock.testsupport.RedisServerTest;
 import io.distributedlock.testsupport.SharedRedis;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
@@ -48,6 +49,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * network, and the locks are in memory, so a release that does not wait comes first.
  */
 @RedisServerTest
+@Tag("internals")
 class CacheWritesIntegrationTests {
 
 	private static final LockSpec LOCK = LockSpec.of("price").withWaitTime(Duration.ofSeconds(30));

@@ -10,6 +10,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.integration.DistributedLockRegistry;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -87,6 +88,7 @@ abstract class AbstractLockRegistryContract extends AbstractJdkLockContract {
 	}
 
 	@Test
+	@NeedsSpringBoot4("lock(Duration) of Spring Integration 7")
 	void lockLastsForTheGivenTimeToLive() throws Exception {
 		DistributedLock lock = this.registry.obtain("42");
 		lock.lock(Duration.ofSeconds(60));
@@ -107,6 +109,7 @@ abstract class AbstractLockRegistryContract extends AbstractJdkLockContract {
 
 	@Test
 	@Tag("full")
+	@NeedsSpringBoot4("lock(Duration) of Spring Integration 7")
 	void unlockFailsAfterALockWithoutRenewalHasEnded() throws Exception {
 		DistributedLock lock = new DistributedLockRegistry(this.here, this.spec.withRenew(false)).obtain("42");
 		assertThat(lock.tryLock(Duration.ZERO, Duration.ofMillis(100))).isTrue();
@@ -156,6 +159,7 @@ abstract class AbstractLockRegistryContract extends AbstractJdkLockContract {
 	}
 
 	@Test
+	@NeedsSpringBoot4("lock(Duration) of Spring Integration 7")
 	void lockWithoutATimeToLiveIsRenewedForTheDefault() {
 		DistributedLockRegistry registry = new DistributedLockRegistry(this.here,
 				LockSpec.of(this.key).withRenew(false));

@@ -61,6 +61,7 @@ class AsyncLockTemplateTests {
 
 	@Test
 	@Tag("full")
+	@Tag("timed")
 	void waitEndsInTimeWithoutBlockingTheCallerWhenTheStoreDoesNotAnswer() {
 		this.template.start();
 		this.store.acquire = Fate.DELAY_REPLY;

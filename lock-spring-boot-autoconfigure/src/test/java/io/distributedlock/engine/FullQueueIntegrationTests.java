@@ -19,6 +19,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for the limit of the waiters of a lock.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class FullQueueIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("key").withWaitTime(Duration.ofHours(1));

@@ -37,6 +37,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * {@code HandOver.tla}.
  */
 @Timeout(30)
+@Tag("boot-neutral")
 class HandOverTests {
 
 	private static final Duration TTL = Duration.ofMillis(1200);
@@ -462,6 +463,7 @@ class HandOverTests {
 
 	@Test
 	@Tag("full")
+	@Tag("timed")
 	void waiterPollsForALockThatAnotherProgramReleasesWithoutAMessage() throws Exception {
 		LeaseRequest foreign = new LeaseRequest("k", "0b9a3f6e-1c1f-4b8e-9a55-6f6f3c1d2e3f", Duration.ofSeconds(60));
 		this.store.message = Fate.LOSE_REQUEST;

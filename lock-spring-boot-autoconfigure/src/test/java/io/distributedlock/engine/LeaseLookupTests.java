@@ -8,6 +8,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -18,6 +19,7 @@ import static org.mockito.Mockito.spy;
 /**
  * Tests for {@link LockTemplate#ownerOf} and {@link LockTemplate#isToBeKept}.
  */
+@Tag("boot-neutral")
 class LeaseLookupTests {
 
 	private final ControlledStore store = spy(new ControlledStore());

@@ -25,6 +25,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Timeout(30)
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
+@Tag("boot-neutral")
 class LeaseWatchTests {
 
 	private final ControlledStore store = new ControlledStore();

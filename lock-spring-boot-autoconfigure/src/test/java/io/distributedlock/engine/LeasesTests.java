@@ -40,6 +40,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 @Timeout(30)
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
+@Tag("boot-neutral")
 class LeasesTests {
 
 	private static final LeaseRequest OTHER = new LeaseRequest("k", "other@host/1:random#1", Duration.ofSeconds(60));

@@ -36,6 +36,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Timeout(60)
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("boot-neutral")
 class LockListenerTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k").withWaitTime(Duration.ofSeconds(10));

@@ -58,6 +58,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Timeout(30)
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("boot-neutral")
 class LockTemplateTests {
 
 	private static final Duration RESPONSE_TIMEOUT = Duration.ofMillis(30);

@@ -26,6 +26,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * still unless a test moves it.
  */
 @Timeout(60)
+@Tag("boot-neutral")
 class OverloadTests {
 
 	private static final int ROOM = Backlog.MAX_UNDER_WAY;

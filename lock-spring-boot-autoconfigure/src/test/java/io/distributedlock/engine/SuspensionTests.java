@@ -43,6 +43,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Timeout(30)
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("boot-neutral")
 class SuspensionTests {
 
 	private static final LeaseRequest OTHER = new LeaseRequest("k", "other@host/1:random#1", Duration.ofSeconds(60));

@@ -8,6 +8,8 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.interceptor.key.KeyCheck;
 import io.distributedlock.interceptor.key.LockVariables;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -32,6 +34,7 @@ import static org.mockito.Mockito.mock;
 /**
  * Tests for {@link KeyCheck} and {@link LockKeyAotProcessor}.
  */
+@Tag("internals")
 class KeyCheckTests {
 
 	@ParameterizedTest
@@ -68,6 +71,7 @@ class KeyCheckTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("a predicate for hints of Spring Framework 7")
 	void registersHintsForTheTypesOfKeys() {
 		DefaultListableBeanFactory beanFactory = new DefaultListableBeanFactory();
 		beanFactory.registerBeanDefinition("service", new RootBeanDefinition(Service.class));

@@ -3,6 +3,7 @@ package io.distributedlock.interceptor;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aop.ClassFilter;
@@ -83,6 +84,7 @@ class LockAdvisorTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("@Retryable of Spring Framework 7")
 	void takesLockForEachAttempt() {
 		this.contextRunner.run((context) -> {
 			assertThatExceptionOfType(RuntimeException.class)

@@ -23,6 +23,7 @@ import io.distributedlock.ScheduledLock;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import jakarta.annotation.PostConstruct;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -43,6 +44,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * beside their right ones, which shows that they were read.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("internals")
 class SelfCallsTests {
 
 	private CapturedOutput output;

@@ -15,6 +15,7 @@ import io.distributedlock.actuate.endpoint.LockDescriptors;
 import io.distributedlock.actuate.endpoint.LocksEndpoint;
 import io.distributedlock.metrics.JobMeters;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.observation.DefaultMeterObservationHandler;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -210,6 +211,7 @@ public abstract class AbstractJobsContract {
 	@ParameterizedTest
 	@ValueSource(strings = { "retried", "retriedAndHeld" })
 	@Tag("full")
+	@NeedsSpringBoot4("@Retryable of Spring Framework 7")
 	void retriesRunAndEveryInstanceShowsTheFailure(String job) {
 		this.body = AbstractJobsContract::failJob;
 		assertThatIllegalStateException().isThrownBy(() -> fire(this.a, job));
@@ -227,6 +229,7 @@ public abstract class AbstractJobsContract {
 	}
 
 	@Test
+	@NeedsSpringBoot4("@Retryable of Spring Framework 7")
 	void retriesOfACallByHandPassTheirOwnMinHold() {
 		this.body = AbstractJobsContract::failJob;
 		assertThatIllegalStateException().isThrownBy(this.a.getBean(Work.class)::retriedByHand);
@@ -234,6 +237,7 @@ public abstract class AbstractJobsContract {
 	}
 
 	@Test
+	@NeedsSpringBoot4("@Retryable of Spring Framework 7")
 	void reactiveRetriesShareTheirDueTime() {
 		this.body = AbstractJobsContract::failJob;
 		fire(this.a, "reactive");

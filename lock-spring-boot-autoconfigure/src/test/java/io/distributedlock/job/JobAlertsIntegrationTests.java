@@ -32,6 +32,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
  * scraped once in each simulated minute.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class JobAlertsIntegrationTests {
 
 	private static final Path RULES = Path.of("..", "docs", "operations", "prometheus-alerts.yml").toAbsolutePath();

@@ -32,6 +32,7 @@ import static org.awaitility.Awaitility.await;
  */
 @Tag("full")
 @Timeout(240)
+@Tag("boot-neutral")
 class JobFaultsIntegrationTests {
 
 	@Test

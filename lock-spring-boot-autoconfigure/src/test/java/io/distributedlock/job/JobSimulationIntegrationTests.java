@@ -41,6 +41,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * ones.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class JobSimulationIntegrationTests {
 
 	private static final long PERIOD = 60_000;

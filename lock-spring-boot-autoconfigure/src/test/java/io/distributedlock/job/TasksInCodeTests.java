@@ -63,6 +63,7 @@ import static org.awaitility.Awaitility.await;
 @ExtendWith(OutputCaptureExtension.class)
 @Timeout(120)
 @Tag("full")
+@Tag("internals")
 class TasksInCodeTests {
 
 	private static final Instant SIX = Instant.parse("2026-01-01T06:00:00Z");

@@ -13,12 +13,14 @@ import io.distributedlock.job.AbstractJobsContract;
 import io.distributedlock.store.LockStore;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestInstance;
 
 /**
  * The contracts hold in memory.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("boot-neutral")
 class MemoryContractTests {
 
 	private MemoryLockStore locks;

@@ -80,6 +80,7 @@ import static org.mockito.Mockito.mock;
 		properties = { "distributed-lock.locks.configured.once-for=1m", "distributed-lock.locks.off.once-for=0" })
 @AutoConfigureTestLocks
 @Timeout(60)
+@Tag("internals")
 class OnceForTests {
 
 	private static final String ID = "7";

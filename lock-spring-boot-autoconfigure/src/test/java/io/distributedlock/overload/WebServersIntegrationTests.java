@@ -31,6 +31,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
 @Timeout(180)
+@Tag("internals")
 class WebServersIntegrationTests {
 
 	private static final String WAIT_TIME = "--distributed-lock.wait-time=1s";

@@ -21,6 +21,7 @@ import org.junit.jupiter.api.TestInstance;
  */
 @RedisServerTest
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("boot-neutral")
 class AclContractIntegrationTests {
 
 	@SharedRedis

@@ -34,6 +34,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @Timeout(120)
 @Tag("full")
+@Tag("internals")
 class ClusterAddressesIntegrationTests {
 
 	@AutoClose

@@ -76,6 +76,7 @@ class ClusterContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class Operations extends AbstractLockOperationsContract {
 
 		@Override
@@ -87,6 +88,7 @@ class ClusterContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class SharedOperations extends AbstractSharedLockOperationsContract {
 
 		@Override
@@ -98,6 +100,7 @@ class ClusterContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class LibraryLocks extends AbstractLibraryLocksContract {
 
 		@Override
@@ -125,6 +128,7 @@ class ClusterContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class Deadlocks extends AbstractDeadlockContract {
 
 		@Override
@@ -136,6 +140,7 @@ class ClusterContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class FormerKeys extends AbstractFormerKeysContract {
 
 		@Override
@@ -146,6 +151,7 @@ class ClusterContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("boot-neutral")
 	class Once extends AbstractOnceContract {
 
 		@Override
@@ -157,6 +163,7 @@ class ClusterContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class LockTokens extends AbstractLockTokenContract {
 
 		@Override

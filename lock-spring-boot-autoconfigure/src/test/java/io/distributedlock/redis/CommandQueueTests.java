@@ -16,6 +16,7 @@ import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.store.LeaseRequest;
 import io.netty.channel.DefaultEventLoop;
 import io.netty.channel.EventLoop;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -23,6 +24,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests for {@link CommandQueue}.
  */
+@Tag("internals")
 class CommandQueueTests {
 
 	private final List<List<LockCommand>> calls = new ArrayList<>();

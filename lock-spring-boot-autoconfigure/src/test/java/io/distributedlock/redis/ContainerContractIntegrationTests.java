@@ -14,6 +14,7 @@ import org.testcontainers.junit.jupiter.Testcontainers;
  */
 @Tag("full")
 @Testcontainers(disabledWithoutDocker = true)
+@Tag("boot-neutral")
 class ContainerContractIntegrationTests {
 
 	private static final TestStores stores = new TestStores();

@@ -20,6 +20,7 @@ import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfigu
  */
 @Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("boot-neutral")
 class DistantContractIntegrationTests {
 
 	@AutoClose

@@ -27,6 +27,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @RedisServerTest
 @Timeout(60)
 @Tag("full")
+@Tag("boot-neutral")
 class FenceLifetimeIntegrationTests {
 
 	private static final long FENCE_TTL = 60_000;

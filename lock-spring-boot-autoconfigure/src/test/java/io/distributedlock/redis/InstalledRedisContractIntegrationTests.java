@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Tag;
  * is none.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class InstalledRedisContractIntegrationTests {
 
 	private static final TestStores stores = new TestStores();

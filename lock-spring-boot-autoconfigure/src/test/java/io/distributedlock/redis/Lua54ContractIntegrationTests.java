@@ -35,6 +35,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("boot-neutral")
 class Lua54ContractIntegrationTests {
 
 	@AutoClose

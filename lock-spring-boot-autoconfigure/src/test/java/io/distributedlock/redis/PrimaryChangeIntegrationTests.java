@@ -42,6 +42,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Timeout(120)
 @Tag("full")
+@Tag("internals")
 class PrimaryChangeIntegrationTests {
 
 	private static final Duration PATIENCE = Duration.ofSeconds(20);

@@ -17,6 +17,7 @@ import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import io.distributedlock.testsupport.RedisClusterProcess;
 import io.distributedlock.testsupport.RedisSentinelProcess;
 import io.distributedlock.testsupport.RedisServerProcess;
@@ -189,6 +190,7 @@ class RedisAclIntegrationTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("spring.data.redis.masterreplica.* of Spring Boot 4")
 	void staticMasterAndReplicaNeedOneMoreCommand() throws IOException {
 		try (ReplicatedRedis replicated = ReplicatedRedis.start()) {
 			DocumentedUser.create(replicated.master());

@@ -10,6 +10,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import io.distributedlock.testsupport.RedisClusterProcess;
 import io.distributedlock.testsupport.RedisSentinelProcess;
 import io.distributedlock.testsupport.RedisServerProcess;
@@ -63,6 +64,7 @@ class RedisFailoverIntegrationTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("the default refreshes of Lettuce 7")
 	void connectionFollowsTheClusterEvenIfTheApplicationDoesNot() {
 		ClusterTopologyRefreshOptions none = ClusterTopologyRefreshOptions.builder()
 			.disableAllAdaptiveRefreshTriggers()

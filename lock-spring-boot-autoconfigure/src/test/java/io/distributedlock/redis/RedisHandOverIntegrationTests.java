@@ -43,6 +43,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @RedisServerTest
 @Timeout(180)
 @Tag("full")
+@Tag("boot-neutral")
 class RedisHandOverIntegrationTests {
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(20);
@@ -315,6 +316,7 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
+	@Tag("timed")
 	void releaseByAnotherProgramIsNoticedSoon() throws Exception {
 		this.redis.cli("SET", "lock:{k}", "0b9a3f6e-1c1f-4b8e-9a55-6f6f3c1d2e3f", "PX", "60000");
 		Future<LockLease> waiter = this.threads.submit(() -> this.here.acquire(SPEC));

@@ -16,6 +16,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import io.distributedlock.testsupport.RedisEndpoint;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.RedisServerTest;
@@ -167,6 +168,7 @@ class RedisOptionsIntegrationTests {
 	}
 
 	@Test
+	@NeedsSpringBoot4("spring.data.redis.masterreplica.* of Spring Boot 4")
 	void locksUseTheMasterEvenIfTheApplicationReadsFromReplicas() {
 		try (ReplicatedRedis replicated = ReplicatedRedis.start()) {
 			this.application

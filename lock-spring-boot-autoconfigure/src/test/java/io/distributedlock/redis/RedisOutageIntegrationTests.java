@@ -93,6 +93,7 @@ class RedisOutageIntegrationTests {
 	}
 
 	@Test
+	@Tag("timed")
 	void waitEndsInTimeAndLeavesNothingBehindWhenRedisHangs() {
 		this.redis.pause();
 		for (Duration waitTime : List.of(Duration.ZERO, Duration.ofMillis(200))) {

@@ -37,6 +37,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 @RedisServerTest
 @Timeout(60)
 @Tag("full")
+@Tag("internals")
 class RedisTlsIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k").withWaitTime(Duration.ofSeconds(2));

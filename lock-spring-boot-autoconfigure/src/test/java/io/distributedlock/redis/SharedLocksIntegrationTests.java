@@ -56,6 +56,7 @@ import static org.mockito.Mockito.timeout;
  * Shared locks in Redis, as other programs see them.
  */
 @RedisServerTest
+@Tag("boot-neutral")
 class SharedLocksIntegrationTests {
 
 	private static final String KEY = "lock:{catalogue}";

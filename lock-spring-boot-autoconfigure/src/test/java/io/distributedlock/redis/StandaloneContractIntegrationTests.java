@@ -16,6 +16,7 @@ import io.distributedlock.testsupport.RedisServerTest;
 import io.distributedlock.testsupport.SharedRedis;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestInstance;
 
 /**
@@ -36,6 +37,7 @@ class StandaloneContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("internals")
 	class Store extends AbstractLockStoreContract {
 
 		@Override
@@ -76,6 +78,7 @@ class StandaloneContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("internals")
 	class LibraryLocks extends AbstractLibraryLocksContract {
 
 		@Override
@@ -101,6 +104,7 @@ class StandaloneContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("internals")
 	class Deadlocks extends AbstractDeadlockContract {
 
 		@Override

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Tag;
  */
 @RedisServerTest
 @Tag("full")
+@Tag("boot-neutral")
 class TlsContractIntegrationTests extends AbstractLockStoreContract {
 
 	@AutoClose

@@ -38,6 +38,7 @@ import static org.mockito.Mockito.mock;
 @Timeout(120)
 @Tag("full")
 @TestInstance(Lifecycle.PER_CLASS)
+@Tag("internals")
 class UnansweredCommandsIntegrationTests {
 
 	private static final Duration TTL = Duration.ofMinutes(5);

@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Checks the larger models, one after the other.
  */
 @Tag("models")
+@Tag("boot-neutral")
 class LargeModelsIntegrationTests {
 
 	private static final Duration TIMEOUT = Duration.ofHours(2);

@@ -23,6 +23,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * checks run at the same time.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class SpecificationIntegrationTests {
 
 	private static final String FENCED = "OwnerIsAbove";

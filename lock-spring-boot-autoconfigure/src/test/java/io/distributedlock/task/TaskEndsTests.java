@@ -22,6 +22,7 @@ import io.micrometer.observation.transport.ReceiverContext;
 import jakarta.servlet.DispatcherType;
 import jakarta.servlet.Filter;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.aop.support.AopUtils;
@@ -54,6 +55,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests that a lease that a task of Spring has not released guards that task, and no
  * later one.
  */
+@Tag("internals")
 class TaskEndsTests {
 
 	private static final List<String> GUARDED_ONCE_EACH = List.of("commits", "lost", "commits", "lost");

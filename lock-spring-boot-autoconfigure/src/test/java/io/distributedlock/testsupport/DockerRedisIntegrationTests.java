@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @Tag("full")
 @Testcontainers(disabledWithoutDocker = true)
+@Tag("boot-neutral")
 class DockerRedisIntegrationTests {
 
 	@Container

@@ -31,6 +31,7 @@ import static org.awaitility.Awaitility.await;
  */
 @RedisServerTest
 @Tag("full")
+@Tag("boot-neutral")
 class FaultProxyIntegrationTests {
 
 	private static final Duration SHORT = Duration.ofMillis(200);

@@ -1,5 +1,6 @@
 package io.distributedlock.testsupport;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -10,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests for {@link FencingOracle}.
  */
+@Tag("boot-neutral")
 class FencingOracleTests {
 
 	private final FencingOracle oracle = new FencingOracle();

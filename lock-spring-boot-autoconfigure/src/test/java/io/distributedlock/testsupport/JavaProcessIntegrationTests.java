@@ -14,6 +14,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
  * Tests for {@link JavaProcess}.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class JavaProcessIntegrationTests {
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(20);

@@ -1,5 +1,6 @@
 package io.distributedlock.testsupport;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -8,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 /**
  * Tests for {@link Oracle}.
  */
+@Tag("boot-neutral")
 class OracleTests {
 
 	private final Oracle oracle = new Oracle();

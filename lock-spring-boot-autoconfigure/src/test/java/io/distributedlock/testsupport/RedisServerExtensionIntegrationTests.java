@@ -3,6 +3,7 @@ package io.distributedlock.testsupport;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests for {@link RedisServerExtension}.
  */
 @RedisServerTest
+@Tag("boot-neutral")
 class RedisServerExtensionIntegrationTests {
 
 	@SharedRedis

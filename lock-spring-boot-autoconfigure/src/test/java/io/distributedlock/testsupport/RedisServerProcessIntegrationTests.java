@@ -19,6 +19,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for {@link RedisServerProcess} and {@link RespClient}.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class RedisServerProcessIntegrationTests {
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(10);

@@ -8,6 +8,7 @@ import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Warnings;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -20,6 +21,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests that {@link OwnLog} and {@link LateSummaries} hide only what earlier tests log.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("boot-neutral")
 class TestLogTests {
 
 	private final Log logger = LogFactory.getLog(TestLogTests.class);

@@ -52,6 +52,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
  * Tests for callers of locks that use up a pool of three connections.
  */
 @Timeout(60)
+@Tag("internals")
 class ConnectionPoolTests {
 
 	private static final LockSpec LOCK = LockSpec.of("stock", 1);

@@ -44,6 +44,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * all kinds of mappings, and that pending changes are kept.
  */
 @Tag("full")
+@Tag("internals")
 class EntityReloadTests extends AbstractJpaTests {
 
 	@Test

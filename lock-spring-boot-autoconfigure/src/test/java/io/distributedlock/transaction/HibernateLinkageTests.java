@@ -19,6 +19,7 @@ import static org.assertj.core.api.Assertions.assertThatNoException;
  * Tests for {@link HibernateLinkage}.
  */
 @Tag("full")
+@Tag("internals")
 class HibernateLinkageTests {
 
 	@Test

@@ -47,6 +47,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * that its code reads again.
  */
 @Tag("full")
+@Tag("internals")
 class LockedReadsTests extends AbstractJpaTests {
 
 	private static final String FIRST_LINE_ONLY = "select b from Basket b join fetch b.lines l where l.id = 1";

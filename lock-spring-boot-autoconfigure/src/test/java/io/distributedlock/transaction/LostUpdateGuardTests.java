@@ -40,6 +40,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * that of another writer, and only then.
  */
 @Tag("full")
+@Tag("internals")
 class LostUpdateGuardTests extends AbstractJpaTests {
 
 	private static final Instant PRECISE = Instant.parse("2027-01-05T10:00:00.123456789Z");

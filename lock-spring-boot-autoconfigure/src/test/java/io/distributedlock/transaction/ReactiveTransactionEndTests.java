@@ -16,6 +16,7 @@ import io.distributedlock.transaction.ReactiveTransactionScopesTests.RecordingTr
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -48,6 +49,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
  * Tests that a lock outlasts a reactive transaction, however that ends.
  */
 @TestInstance(Lifecycle.PER_CLASS)
+@Tag("internals")
 class ReactiveTransactionEndTests {
 
 	private final SlowTransactions manager = new SlowTransactions();

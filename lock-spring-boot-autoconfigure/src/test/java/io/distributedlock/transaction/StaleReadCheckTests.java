@@ -49,6 +49,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
+@Tag("internals")
 class StaleReadCheckTests {
 
 	private static final String WARNING = "protects no data that was read before it";

@@ -21,6 +21,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests that a lock advances a version only for code that has read the entity again.
  */
 @Tag("full")
+@Tag("internals")
 class VersionedEntitiesTests extends AbstractJpaTests {
 
 	@Test

@@ -14,12 +14,14 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 import io.distributedlock.testsupport.FaultProxy;
 import io.distributedlock.testsupport.JavaProcess;
 import io.distributedlock.testsupport.RedisClusterProcess;
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.params.provider.Arguments;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -45,6 +47,8 @@ final class Deployment implements AutoCloseable {
 
 	private final Map<String, JavaProcess> sides = new HashMap<>();
 
+	private final List<String> topologies;
+
 	private final Journal journal;
 
 	Deployment(EarlierVersion release, Path directory) throws IOException {
@@ -59,7 +63,10 @@ final class Deployment implements AutoCloseable {
 				String.join("\t", "distributed-lock.redlock.nodes=" + String.join(",", uris.subList(1, 4)),
 						"distributed-lock.redlock.nodes-persist-every-write=true",
 						"distributed-lock.redlock.node-timeout=5s", "distributed-lock.redlock.connect-timeout=10s"));
-		this.storeSettings.put("cluster", startCluster(release));
+		this.topologies = release.isLatestRelease() ? List.of("redis", "redlock", "cluster") : List.of("redis");
+		if (this.topologies.contains("cluster")) {
+			this.storeSettings.put("cluster", startCluster(release));
+		}
 		this.storeSettings.put("memory", "distributed-lock.store=memory");
 		this.journal = new Journal(directory.resolve("journal"));
 		this.sides.put("old", release.startOnEarlierCode("old", this.journal.file().toString()));
@@ -78,6 +85,22 @@ final class Deployment implements AutoCloseable {
 			.collect(Collectors.joining(","));
 		return String.join("\t", "spring.data.redis.cluster.nodes=" + addresses, "spring.data.redis.username=locks",
 				"spring.data.redis.password=secret");
+	}
+
+	/**
+	 * Return the stores on which to test this release. The latest release covers all
+	 * topologies, so one Redis is enough for the earlier ones.
+	 */
+	List<String> topologies() {
+		return this.topologies;
+	}
+
+	/**
+	 * Return each store twice, once with each version as the first.
+	 */
+	static Stream<Arguments> inBothDirections(List<String> stores) {
+		return stores.stream()
+			.flatMap((store) -> Stream.of(Arguments.of(store, "old", "new"), Arguments.of(store, "new", "old")));
 	}
 
 	Journal journal() {

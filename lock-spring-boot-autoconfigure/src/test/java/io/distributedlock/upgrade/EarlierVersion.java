@@ -24,6 +24,8 @@ final class EarlierVersion {
 
 	private static final String MAIN = "lock-spring-boot-autoconfigure/src/main";
 
+	private final String commit;
+
 	private final Path directory;
 
 	private final Class<?> program;
@@ -34,6 +36,7 @@ final class EarlierVersion {
 	 * @param program a main class that compiles against that commit
 	 */
 	EarlierVersion(String commit, Class<?> program) throws Exception {
+		this.commit = commit;
 		this.directory = Files.createDirectories(Path.of("target", "earlier-versions", commit).toAbsolutePath());
 		this.program = program;
 		if (Files.notExists(this.directory.resolve("classes"))) {
@@ -42,6 +45,24 @@ final class EarlierVersion {
 			Files.move(this.directory.resolve("unfinished"), this.directory.resolve("classes"));
 		}
 		compile(Path.of("src/test/java", program.getName().replace('.', '/') + ".java"), "program");
+	}
+
+	/**
+	 * Return the commits of all releases, oldest first.
+	 */
+	static List<String> releases() throws IOException {
+		return Files.readAllLines(Path.of("../.ci/baselines"))
+			.stream()
+			.filter((line) -> !line.startsWith("#"))
+			.toList();
+	}
+
+	boolean isLatestRelease() throws IOException {
+		return releases().indexOf(this.commit) == releases().size() - 1;
+	}
+
+	boolean is(String commit) {
+		return this.commit.equals(commit);
 	}
 
 	private void extract(String commit) throws Exception {

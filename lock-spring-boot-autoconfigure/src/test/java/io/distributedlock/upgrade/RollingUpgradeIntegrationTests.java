@@ -1,7 +1,6 @@
 package io.distributedlock.upgrade;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -12,6 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 import io.distributedlock.upgrade.Journal.Section;
 import org.awaitility.Awaitility;
@@ -23,9 +23,8 @@ import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -41,6 +40,9 @@ class RollingUpgradeIntegrationTests {
 	private static final List<String> KEY_PARTS = List.of("acme\t42", "a-b\tc", "a\tb-c", "a:b\tc", "a\tb:c", "a\\b\tc",
 			"a\\\tb\\", "-1\t-2", "a\\:b-c\td\\-e:f", "{ü} %\t" + "x".repeat(600));
 
+	private static final List<String> CALLERS = List.of("exclusive exclusive", "fair fair", "shared shared exclusive",
+			"permit permit permit", "joined joined");
+
 	private static final List<String> RARE_JOBS = List.of("daily-cron", "hourly-rate", "hourly-delay", "failing");
 
 	private static EarlierVersion release;
@@ -52,11 +54,24 @@ class RollingUpgradeIntegrationTests {
 
 	static List<String> baselines() throws IOException {
 		String chosen = System.getProperty("upgrade.baselines", "");
-		return !chosen.isEmpty() ? List.of(chosen.split(","))
-				: Files.readAllLines(Path.of("../.ci/baselines"))
-					.stream()
-					.filter((line) -> !line.startsWith("#"))
-					.toList();
+		return !chosen.isEmpty() ? List.of(chosen.split(",")) : EarlierVersion.releases();
+	}
+
+	static List<String> topologies() {
+		return deployment.topologies();
+	}
+
+	static Stream<Arguments> bothDirections() {
+		return Deployment.inBothDirections(topologies());
+	}
+
+	static Stream<Arguments> callers() {
+		// Only the first release stores the waiters and readers of Redlock in its own way
+		List<String> stores = release.is("851d95a") ? List.of("redis", "redlock") : topologies();
+		return stores.stream()
+			.flatMap((store) -> CALLERS.stream()
+				.filter((callers) -> !(store.equals("redlock") && callers.contains("permit")))
+				.map((callers) -> Arguments.of(store, callers)));
 	}
 
 	@BeforeParameterizedClassInvocation
@@ -76,11 +91,7 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "redis, exclusive exclusive", "redis, fair fair", "redis, shared shared exclusive",
-			"redis, permit permit permit", "redis, joined joined", "redlock, joined joined",
-			"redlock, exclusive exclusive", "redlock, fair fair", "redlock, shared shared exclusive",
-			"cluster, exclusive exclusive", "cluster, fair fair", "cluster, shared shared exclusive",
-			"cluster, permit permit permit", "cluster, joined joined" })
+	@MethodSource("callers")
 	void callersOfBothVersionsTakeTurns(String store, String callers) throws Exception {
 		deployment.start(store);
 		deployment.tellBoth("contend", callers.replace(' ', '\t'));
@@ -102,7 +113,7 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "redis", "redlock", "cluster" })
+	@MethodSource("topologies")
 	void keysNameTheSameLocksInBothVersions(String store) throws Exception {
 		deployment.start(store);
 		for (String form : List.of("name", "decimal", "date", "enum")) {
@@ -130,8 +141,7 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
-			"cluster, new, old" })
+	@MethodSource("bothDirections")
 	void jobsRunOnceAndMoveToTheRemainingVersion(String store, String first, String second) throws Exception {
 		String afterDueTime = deployment.startJobs(store).toString();
 		deployment.tell(first, "run-jobs", afterDueTime);
@@ -146,8 +156,7 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
-			"cluster, new, old" })
+	@MethodSource("bothDirections")
 	void recordAloneKeepsTheOtherVersionFromRepeatingAJob(String store, String first, String second) throws Exception {
 		assumeThat(release.documentsKey(":job")).as("the release has job records").isTrue();
 		String afterDueTime = deployment.startJobs(store).toString();
@@ -195,8 +204,7 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
-			"cluster, new, old" })
+	@MethodSource("bothDirections")
 	void endpointShowsTheHolderInTheOtherVersion(String store, String holder, String other) throws Exception {
 		assumeThat(release.documentsKey(":notes")).as("the release has notes").isTrue();
 		deployment.start(store);

@@ -1,8 +1,6 @@
 package io.distributedlock.upgrade;
 
 import java.io.IOException;
-import java.lang.annotation.Retention;
-import java.lang.annotation.RetentionPolicy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,6 +19,7 @@ import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -61,6 +60,15 @@ class StoredStateUpgradeIntegrationTests {
 			.filter((commit) -> !WITHOUT_THESE_FEATURES.contains(commit));
 	}
 
+	static Stream<Arguments> bothDirections() {
+		return Deployment.inBothDirections(deployment.topologies());
+	}
+
+	static Stream<Arguments> formatsOfMarks() {
+		// Only this release stores a mark as an ordinary lock, with a counter key
+		return release.is("7d12d07c") ? Deployment.inBothDirections(List.of("redis", "redlock")) : bothDirections();
+	}
+
 	@BeforeParameterizedClassInvocation
 	static void startProcesses(String commit, @TempDir Path directory) throws Exception {
 		release = new EarlierVersion(commit, StoredStateApplication.class);
@@ -77,7 +85,8 @@ class StoredStateUpgradeIntegrationTests {
 		deployment.close();
 	}
 
-	@InBothDirections
+	@ParameterizedTest
+	@MethodSource("formatsOfMarks")
 	void markRefusesTheDuplicatesOfTheOtherVersion(String store, String first, String second) throws Exception {
 		deployment.start(store, MAX_TTL);
 		for (String order : KEYS) {
@@ -96,7 +105,8 @@ class StoredStateUpgradeIntegrationTests {
 		}
 	}
 
-	@InBothDirections
+	@ParameterizedTest
+	@MethodSource("bothDirections")
 	void lockTokenWorksInTheOtherVersion(String store, String first, String second) throws Exception {
 		deployment.start(store, MAX_TTL);
 		for (String document : KEYS) {
@@ -127,7 +137,8 @@ class StoredStateUpgradeIntegrationTests {
 		}
 	}
 
-	@InBothDirections
+	@ParameterizedTest
+	@MethodSource("bothDirections")
 	void recordOfAKeyKeepsTheOtherVersionFromRepeatingItsJob(String store, String first, String second)
 			throws Exception {
 		String afterDueTime = deployment.startJobs(store, MAX_TTL).toString();
@@ -183,17 +194,6 @@ class StoredStateUpgradeIntegrationTests {
 			.pollDelay(Duration.ZERO)
 			.atMost(Deployment.TIMEOUT)
 			.until(() -> deployment.request(side, command), (reply) -> !reply.startsWith("busy"));
-	}
-
-	/**
-	 * Runs a test on each store, once with each version as the first.
-	 */
-	@Retention(RetentionPolicy.RUNTIME)
-	@ParameterizedTest
-	@CsvSource({ "redis, old, new", "redis, new, old", "redlock, old, new", "redlock, new, old", "cluster, old, new",
-			"cluster, new, old" })
-	@interface InBothDirections {
-
 	}
 
 }

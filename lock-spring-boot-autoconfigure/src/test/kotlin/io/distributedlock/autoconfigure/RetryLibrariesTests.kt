@@ -12,6 +12,7 @@ import io.github.resilience4j.spring6.spelresolver.configure.SpelResolverConfigu
 import java.util.concurrent.atomic.AtomicInteger
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.AfterEach
+import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.extension.ExtendWith
 import org.springframework.boot.autoconfigure.AutoConfigurations
@@ -31,6 +32,7 @@ import org.springframework.retry.annotation.Retryable
  * needed by the build alone.
  */
 @ExtendWith(OutputCaptureExtension::class)
+@Tag("internals")
 class RetryLibrariesTests {
 
 	private val locks = TestLocks.create()

@@ -4,11 +4,13 @@ import io.distributedlock.DistributedLock
 import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
+import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 
 /**
  * Tests for the warning of calls that bypass the proxy, in the code that Kotlin generates.
  */
+@Tag("internals")
 class KotlinSelfCallsTests {
 
 	@Test

@@ -84,6 +84,7 @@ class TwoInstancesIntegrationTests {
 	}
 
 	@Test
+	@Tag("timed")
 	void waitForAnotherProgramThatHoldsTheLock() {
 		long start = System.nanoTime();
 		instances.redis().set("lock:{order::43}", "another program", SetArgs.Builder.nx().px(1000));
@@ -93,6 +94,7 @@ class TwoInstancesIntegrationTests {
 	}
 
 	@Test
+	@Tag("timed")
 	void giveUpWhenAnotherProgramKeepsTheLock() {
 		long lockedAt = System.nanoTime();
 		instances.redis().set("lock:{order::42}", "another program", SetArgs.Builder.nx().px(5000));

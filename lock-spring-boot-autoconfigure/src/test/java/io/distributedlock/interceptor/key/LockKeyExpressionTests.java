@@ -38,6 +38,7 @@ import io.distributedlock.LockSpec;
 import org.aopalliance.intercept.MethodInvocation;
 import org.assertj.core.api.ThrowableAssertAlternative;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -67,6 +68,7 @@ import static org.mockito.Mockito.mock;
  * Tests for {@link LockKeyExpression}.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("internals")
 class LockKeyExpressionTests {
 
 	private static final Method METHOD = method();

@@ -22,6 +22,7 @@ import static org.awaitility.Awaitility.await;
  * Tests for {@link Connections}.
  */
 @Tag("full")
+@Tag("internals")
 class ConnectionsIntegrationTests {
 
 	@Test

@@ -20,6 +20,7 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.verify;
 
 @Tag("full")
+@Tag("internals")
 class LockClientResourcesTests {
 
 	@Test

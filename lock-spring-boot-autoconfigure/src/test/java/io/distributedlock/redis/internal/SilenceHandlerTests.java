@@ -3,6 +3,7 @@ package io.distributedlock.redis.internal;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.util.concurrent.MockTicker;
 import io.netty.util.concurrent.Ticker;
@@ -13,6 +14,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+@NeedsSpringBoot4("the test clock of Netty 4.2")
 class SilenceHandlerTests {
 
 	private static final long LIMIT = TimeLimits.DEFAULT.silence().toMillis();

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.TestInstance;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("full")
+@Tag("boot-neutral")
 class FiveNodesContractIntegrationTests {
 
 	@AutoClose

@@ -33,6 +33,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
 @Tag("full")
+@Tag("boot-neutral")
 class RedlockContentionIntegrationTests {
 
 	private static final int INSTANCES = 10;

@@ -57,6 +57,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 @ExtendWith(OutputCaptureExtension.class)
 @Timeout(60)
 @Tag("full")
+@Tag("boot-neutral")
 class RedlockLockStoreIntegrationTests {
 
 	private static final LockSpec SPEC = LockSpec.of("42").withTtl(Duration.ofSeconds(10)).withWaitTime(Duration.ZERO);

@@ -103,6 +103,7 @@ class RedlockOutageIntegrationTests {
 
 	@ParameterizedTest
 	@EnumSource
+	@Tag("timed")
 	void twoOfFiveNodesMayFailButNotThree(NodeFault fault) {
 		try {
 			LockLease before = acquireOnAllFrom(0, this.there);

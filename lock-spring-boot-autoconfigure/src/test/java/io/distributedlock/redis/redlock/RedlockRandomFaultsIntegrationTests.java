@@ -35,6 +35,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @Timeout(300)
 @Tag("full")
+@Tag("boot-neutral")
 class RedlockRandomFaultsIntegrationTests {
 
 	private static final Duration MAX_TTL = Duration.ofSeconds(2);

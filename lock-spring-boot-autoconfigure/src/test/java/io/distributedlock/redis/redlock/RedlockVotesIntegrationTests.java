@@ -52,6 +52,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
 @Tag("full")
+@Tag("boot-neutral")
 class RedlockVotesIntegrationTests {
 
 	private static final Duration DELAY = Duration.ofMillis(300);

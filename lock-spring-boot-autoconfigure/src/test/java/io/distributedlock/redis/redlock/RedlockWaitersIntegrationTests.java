@@ -47,6 +47,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
 @Tag("full")
+@Tag("boot-neutral")
 class RedlockWaitersIntegrationTests {
 
 	private static final String INSTANCE = "test@host/1:random";
@@ -98,6 +99,7 @@ class RedlockWaitersIntegrationTests {
 	 * A monitoring tool may make a dead instance look as if it listened.
 	 */
 	@Test
+	@Tag("timed")
 	void deadWaitersOfManyInstancesCauseOnlyOneShortDelay() throws Exception {
 		List<RespClient> monitors = this.nodes.all().stream().map(RespClient::new).toList();
 		monitors.forEach((monitor) -> monitor.call("PSUBSCRIBE", "*"));
@@ -181,6 +183,7 @@ class RedlockWaitersIntegrationTests {
 	}
 
 	@Test
+	@Tag("timed")
 	void deletionOfALockIsNoticedWithinAShortWaitTime() throws Exception {
 		holdWithOneWaiter().close();
 		for (String holder : List.of("another program", "other@host/1:random#1")) {
@@ -198,6 +201,7 @@ class RedlockWaitersIntegrationTests {
 	 * without a message.
 	 */
 	@Test
+	@Tag("timed")
 	void waiterGetsItsShareOfTurnsBesideAnotherProgram() throws Exception {
 		AtomicInteger theirs = new AtomicInteger();
 		AtomicInteger ours = new AtomicInteger();

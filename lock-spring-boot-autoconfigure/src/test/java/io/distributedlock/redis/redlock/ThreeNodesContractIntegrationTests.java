@@ -55,6 +55,7 @@ class ThreeNodesContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class ScheduledJobs extends AbstractJobsContract {
 
 		@Override
@@ -126,6 +127,7 @@ class ThreeNodesContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class Operations extends AbstractLockOperationsContract {
 
 		@Override
@@ -142,6 +144,7 @@ class ThreeNodesContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class SharedOperations extends AbstractSharedLockOperationsContract {
 
 		@Override
@@ -167,6 +170,7 @@ class ThreeNodesContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class LibraryLocks extends AbstractLibraryLocksContract {
 
 		@Override
@@ -199,6 +203,7 @@ class ThreeNodesContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class Deadlocks extends AbstractDeadlockContract {
 
 		@Override
@@ -210,6 +215,7 @@ class ThreeNodesContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class FormerKeys extends AbstractFormerKeysContract {
 
 		@Override
@@ -220,6 +226,7 @@ class ThreeNodesContractIntegrationTests {
 	}
 
 	@Nested
+	@Tag("boot-neutral")
 	class Once extends AbstractOnceContract {
 
 		@Override
@@ -236,6 +243,7 @@ class ThreeNodesContractIntegrationTests {
 
 	@Nested
 	@Tag("full")
+	@Tag("boot-neutral")
 	class LockTokens extends AbstractLockTokenContract {
 
 		@Override

@@ -26,6 +26,7 @@ import static org.awaitility.Awaitility.await;
  */
 @Tag("full")
 @Timeout(240)
+@Tag("boot-neutral")
 class FenceFaultsIntegrationTests {
 
 	private static final Duration PATIENCE = Duration.ofSeconds(60);

@@ -98,6 +98,7 @@ import static org.mockito.Mockito.times;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
+@Tag("internals")
 class FenceTests {
 
 	private static final LockSpec LOCK = LockSpec.of("counter", 1).withFenced(true);

@@ -14,6 +14,7 @@ import io.distributedlock.metrics.LockStatistics;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -31,6 +32,8 @@ import org.springframework.transaction.annotation.EnableTransactionManagement;
 import static org.assertj.core.api.Assertions.assertThat;
 
 @Tag("full")
+@DisabledIfSystemProperty(named = "spring-boot.version", matches = "3\\..*",
+		disabledReason = "Needs @Retryable of Spring Framework 7")
 class TransfersTests {
 
 	@Test

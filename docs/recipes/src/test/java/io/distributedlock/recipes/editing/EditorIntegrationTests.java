@@ -30,6 +30,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @Tag("full")
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("boot-neutral")
 class EditorIntegrationTests {
 
 	private final HttpClient http = HttpClient.newHttpClient();

@@ -34,6 +34,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * releases a lock by force as the checklist says.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class GuideIntegrationTests {
 
 	private static final Pattern YAML = Pattern.compile("```yaml\n(.*?)```", Pattern.DOTALL);

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Tag;
  * {@code mariadb-server}).
  */
 @Tag("full")
+@Tag("boot-neutral")
 class ShopOnMariaDbIntegrationTests extends ShopApplicationIntegrationTests {
 
 	private @Nullable DatabaseServer server;

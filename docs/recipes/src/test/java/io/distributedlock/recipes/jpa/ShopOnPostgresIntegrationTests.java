@@ -27,6 +27,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * {@code postgresql}. Without the package the tests are skipped, except in CI.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class ShopOnPostgresIntegrationTests extends ShopApplicationIntegrationTests {
 
 	private @Nullable DatabaseServer server;

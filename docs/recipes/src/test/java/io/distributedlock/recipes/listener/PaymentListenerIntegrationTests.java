@@ -34,6 +34,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @Tag("full")
 @Timeout(300)
+@Tag("boot-neutral")
 class PaymentListenerIntegrationTests {
 
 	private static final PaymentEvent EVENT = new PaymentEvent("7");

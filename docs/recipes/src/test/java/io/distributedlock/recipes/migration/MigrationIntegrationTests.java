@@ -52,6 +52,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Tests the way from other lock libraries to this one.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class MigrationIntegrationTests {
 
 	private static RedisServer redis;

@@ -12,6 +12,7 @@ import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -33,6 +34,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import static org.assertj.core.api.Assertions.assertThat;
 
 @Tag("full")
+@DisabledIfSystemProperty(named = "spring-boot.version", matches = "3\\..*",
+		disabledReason = "Needs @Retryable of Spring Framework 7")
 class DepositsTests {
 
 	private final DataSource database = new DriverManagerDataSource(

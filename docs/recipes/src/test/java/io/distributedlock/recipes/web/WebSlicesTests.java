@@ -7,6 +7,7 @@ import io.distributedlock.LockStoreUnavailableException;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.webflux.test.autoconfigure.WebFluxTest;
@@ -66,6 +67,8 @@ class WebSlicesTests {
 	@Nested
 	@WebFluxTest(properties = BUSY_STATUS)
 	@ContextConfiguration(classes = Orders.class)
+	@DisabledIfSystemProperty(named = "spring-boot.version", matches = "3\\..*",
+			disabledReason = "Is compiled against the WebTestClient of Spring Framework 7")
 	class WebFlux {
 
 		@Test

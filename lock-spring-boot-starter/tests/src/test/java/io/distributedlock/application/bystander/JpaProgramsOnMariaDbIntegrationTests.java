@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * Runs the programs on MariaDB, whose default is {@code REPEATABLE READ}.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class JpaProgramsOnMariaDbIntegrationTests extends JpaProgramsIntegrationTests {
 
 	@Override

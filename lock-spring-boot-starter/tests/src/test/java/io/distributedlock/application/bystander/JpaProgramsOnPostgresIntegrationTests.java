@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * Runs the programs on PostgreSQL.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class JpaProgramsOnPostgresIntegrationTests extends JpaProgramsIntegrationTests {
 
 	@Override

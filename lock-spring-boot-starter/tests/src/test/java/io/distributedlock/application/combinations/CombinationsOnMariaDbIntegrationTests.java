@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * All combinations on MariaDB.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class CombinationsOnMariaDbIntegrationTests extends CombinationsIntegrationTests {
 
 	@Override

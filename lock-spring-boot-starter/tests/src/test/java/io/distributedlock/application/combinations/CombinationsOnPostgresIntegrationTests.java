@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * All combinations on PostgreSQL.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class CombinationsOnPostgresIntegrationTests extends CombinationsIntegrationTests {
 
 	@Override

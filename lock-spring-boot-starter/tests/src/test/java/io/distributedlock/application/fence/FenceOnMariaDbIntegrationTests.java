@@ -19,6 +19,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * The contract of the fence on MariaDB.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class FenceOnMariaDbIntegrationTests extends FenceIntegrationTests {
 
 	@Override

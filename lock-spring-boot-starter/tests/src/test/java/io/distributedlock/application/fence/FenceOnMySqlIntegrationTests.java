@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * The contract of the fence on MySQL.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class FenceOnMySqlIntegrationTests extends FenceIntegrationTests {
 
 	@Override
