@@ -210,6 +210,7 @@ class SharedLocksIntegrationTests {
 	 */
 	@Test
 	@Tag("full")
+	@Tag("timed")
 	void manyWaitingReadersEnterWithoutWaitingForATimeOut() {
 		granted("w");
 		Set<String> waiting = ConcurrentHashMap.newKeySet();
@@ -229,6 +230,7 @@ class SharedLocksIntegrationTests {
 
 	@Test
 	@Tag("full")
+	@Tag("timed")
 	void lockOfTenThousandReadersIsReleasedByForce() {
 		List<CompletableFuture<AcquireReply>> readers = IntStream.range(0, 10_000)
 			.mapToObj((i) -> this.store.acquire(request(i + "~"), false).toCompletableFuture())
