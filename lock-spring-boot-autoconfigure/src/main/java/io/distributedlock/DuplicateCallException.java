@@ -17,6 +17,8 @@ public class DuplicateCallException extends LockNotAcquiredException {
 
 	private final @Nullable Duration remaining;
 
+	private final List<String> newKeys;
+
 	/**
 	 * Create the exception.
 	 * @param key the key of the lock
@@ -25,12 +27,37 @@ public class DuplicateCallException extends LockNotAcquiredException {
 	 * @param remaining for how long calls are still refused, or null if that is unknown
 	 */
 	public DuplicateCallException(String key, String method, Duration waited, @Nullable Duration remaining) {
-		super("%s has already run for lock '%s', so this call was refused as a duplicate. Do not repeat it%s."
-			.formatted(method, key,
-					(remaining != null) ? "; the method can run again in %d ms".formatted(remaining.toMillis()) : ""),
-				key, waited, null, null, List.of());
+		this(key, method, waited, remaining, List.of());
+	}
+
+	/**
+	 * Create the exception of a call with several keys.
+	 * @param key the key of a lock for which the method has run
+	 * @param method the method, as the message shows it
+	 * @param waited how long the caller waited for the outcome of the first call
+	 * @param remaining for how long calls are still refused, or null if that is unknown
+	 * @param newKeys the keys of the call for which the method has not run
+	 * @hidden
+	 */
+	@InternalApi
+	public DuplicateCallException(String key, String method, Duration waited, @Nullable Duration remaining,
+			List<String> newKeys) {
+		super("%s has already run for lock '%s', so this call was refused as a duplicate. %s".formatted(method, key,
+				advice(remaining, newKeys)), key, waited, null, null, List.of());
 		this.method = method;
 		this.remaining = remaining;
+		this.newKeys = List.copyOf(newKeys);
+	}
+
+	private static String advice(@Nullable Duration remaining, List<String> newKeys) {
+		if (!newKeys.isEmpty()) {
+			return ("Only some of its keys are duplicates: the method has not run for %d of them, such as '%s'. "
+					+ "Call it once for each key, or give the whole call one key.")
+				.formatted(newKeys.size(), newKeys.get(0));
+		}
+		return (remaining != null)
+				? "Do not repeat it; the method can run again in %d ms.".formatted(remaining.toMillis())
+				: "Do not repeat it.";
 	}
 
 	/**
@@ -49,7 +76,7 @@ public class DuplicateCallException extends LockNotAcquiredException {
 	@InternalApi
 	@Override
 	public LockNotAcquiredException restate(String key, Duration waited) {
-		return new DuplicateCallException(key, this.method, waited, this.remaining);
+		return new DuplicateCallException(key, this.method, waited, this.remaining, this.newKeys);
 	}
 
 }

@@ -168,6 +168,19 @@ public interface LockLease extends AutoCloseable {
 	CompletionStage<ReleaseOutcome> releaseAsync();
 
 	/**
+	 * Keep the lock beyond the release of this entry, until a stage has completed. The
+	 * lease is renewed meanwhile, and a stop waits for it. Does nothing if all entries
+	 * are gone.
+	 * @param end a stage that does not fail
+	 * @return false if this kind of lease cannot do that
+	 * @hidden
+	 */
+	@InternalApi
+	default boolean holdUntil(CompletionStage<?> end) {
+		return false;
+	}
+
+	/**
 	 * Release this entry, as {@link #release()} does.
 	 */
 	@Override

@@ -104,6 +104,11 @@ final class SpellingsLease extends ThreadBoundLease {
 	}
 
 	@Override
+	public boolean holdUntil(CompletionStage<?> end) {
+		return this.former.holdUntil(end) && this.current.holdUntil(end);
+	}
+
+	@Override
 	public void detach() {
 		exit();
 		this.former.detach();

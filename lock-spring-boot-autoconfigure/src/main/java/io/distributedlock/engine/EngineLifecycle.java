@@ -116,8 +116,8 @@ final class EngineLifecycle {
 	 */
 	LockEngine engine(LockSpec spec) {
 		LockEngine engine = this.engine;
-		// While the stop waits for a holder, that holder may need further locks
-		if (engine != null && (!this.stopped || this.threadLeases.holdsAny())) {
+		// While the stop waits for a holder, that holder may need further locks or a mark
+		if (engine != null && (!this.stopped || spec.isMark() || this.threadLeases.holdsAny())) {
 			return engine;
 		}
 		if (this.stopped) {

@@ -430,6 +430,14 @@ final class HeldLease implements LockHold, Holding {
 		return incrementUnlessZero(ENTRIES);
 	}
 
+	/**
+	 * Add an entry that belongs to no thread.
+	 * @return false if the last entry has been released
+	 */
+	boolean enterDetached() {
+		return incrementUnlessZero(ENTRIES);
+	}
+
 	private boolean incrementUnlessZero(AtomicIntegerFieldUpdater<HeldLease> count) {
 		return count.getAndUpdate(this, (current) -> (current > 0) ? current + 1 : 0) > 0;
 	}

@@ -49,7 +49,7 @@ final class LastHolders {
 	void await(Duration timeout) {
 		Set<Thread> holders = new HashSet<>();
 		this.queues.leases().forEach((lease) -> Optional.ofNullable(lease.thread()).ifPresent(holders::add));
-		this.waits.close((waiter) -> !holders.contains(waiter.thread()));
+		this.waits.close((waiter) -> !holders.contains(waiter.thread()) && !waiter.spec().isMark());
 		long start = System.nanoTime();
 		Optional<HeldLease> awaited = timeout.isZero() ? Optional.empty() : findAwaited();
 		awaited.ifPresent((lease) -> logger.info("Waiting up to %d ms for the release of locks such as %s%s"

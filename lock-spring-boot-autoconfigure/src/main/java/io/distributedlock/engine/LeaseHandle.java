@@ -258,6 +258,14 @@ final class LeaseHandle extends ThreadBoundLease {
 	}
 
 	@Override
+	public boolean holdUntil(CompletionStage<?> end) {
+		if (this.lease.enterDetached()) {
+			end.thenRun(detached(this.lease, this.leases)::releaseAsync);
+		}
+		return true;
+	}
+
+	@Override
 	public LockToken toLockToken(Duration ttl, @Nullable String label) {
 		if (this.fenced) {
 			// The transaction of the thread would commit without a check

@@ -495,8 +495,7 @@ final class Leases {
 		if (ending == Ending.PASSED || ending == Ending.RELEASED_BEFORE || (ending == Ending.LOST && areStopped())) {
 			return NOT_ASKED;
 		}
-		CompletionStage<Boolean> call = (ending == Ending.KEPT)
-				? this.store.keep(lease.keepRequest(this.clock.nanoTime()))
+		CompletionStage<Boolean> call = (ending == Ending.KEPT) ? keep(lease)
 				: this.store.release(lease.releaseRequest());
 		CompletableFuture<Boolean> answer = call.toCompletableFuture();
 		if (answer.isDone() && !answer.isCompletedExceptionally()) {
@@ -525,6 +524,11 @@ final class Leases {
 			this.queues.requestReleasedPermit(lease.queueKey());
 		}
 		return call;
+	}
+
+	private CompletionStage<Boolean> keep(HeldLease lease) {
+		return lease.queueKey().isFinalWhenGranted() ? NOT_ASKED
+				: this.store.keep(lease.keepRequest(this.clock.nanoTime()));
 	}
 
 	private void warnIfEndedEarly(HeldLease lease, Ending ending, boolean held) {

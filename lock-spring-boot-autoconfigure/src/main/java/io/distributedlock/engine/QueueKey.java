@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param fair whether the queue is fair: the contender stands for the first waiter only,
  * and leases are not passed on
  * @param permits how many may hold the lock at the same time
- * @param mark whether the lock is a mark whose first time to live is also its last
+ * @param mark whether the lock is the mark of a success, and is left to expire
  * @param number zero, or a unique number for a caller with a queue of its own
  * @param waits whether the caller waits when the lock is busy
  */
@@ -40,7 +40,7 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 		boolean fair = spec.isFair() || spec.minHold() != null;
 		return new QueueKey(spec.key(), spec.formerKeys(), atMost(longest, timeToLive),
 				(renewed != null) ? renewed : settings.renew(), longest, spec.minHold(), fair, spec.permits(),
-				spec.isMark() && timeToLive.equals(spec.minHold()), 0, true);
+				spec.isMark() && spec.minHold() != null, 0, true);
 	}
 
 	private static @Nullable Duration longestHold(LockSpec spec, LockSettings settings) {
@@ -66,6 +66,13 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 	 */
 	@Nullable Duration limit() {
 		return this.renew ? this.maxHold : this.ttl;
+	}
+
+	/**
+	 * Return whether the lock is a mark whose first time to live is its whole period.
+	 */
+	boolean isFinalWhenGranted() {
+		return this.mark && this.ttl.equals(this.minHold);
 	}
 
 	/**

@@ -1,9 +1,12 @@
 package io.distributedlock.once;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
@@ -12,27 +15,22 @@ import java.util.function.Supplier;
 
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
-import io.distributedlock.LockException;
-import io.distributedlock.LockLeases;
+import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
-import io.distributedlock.internal.Warnings;
 import io.distributedlock.once.OnceFor.Mark;
-import org.aopalliance.intercept.MethodInvocation;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Reads and writes the marks of an application. Every stage ends within a time limit, and
- * may do so on a thread of the store.
+ * Reads the marks of an application, and has a {@link MarkWriter} write them. Every stage
+ * ends within a time limit, and may do so on a thread of the store.
  *
  * @since 0.1.0
  * @hidden
@@ -40,13 +38,13 @@ import org.springframework.util.function.SingletonSupplier;
 @InternalApi
 public final class Marks {
 
-	private static final Log logger = LogFactory.getLog(Marks.class);
-
 	/**
 	 * A look without the lock only spares a duplicate its wait, so an outage must not
 	 * cost a caller much more than its wait time.
 	 */
 	private static final Duration PEEK_TIMEOUT = Duration.ofMillis(250);
+
+	private static final Optional<Duration> FOR_UNKNOWN_TIME = Optional.of(Duration.ZERO);
 
 	/**
 	 * The marks of calls that have returned but still await their outcome, with the
@@ -55,7 +53,7 @@ public final class Marks {
 	 */
 	private final Map<String, Long> expected = new ConcurrentHashMap<>();
 
-	private final Warnings warnings = new Warnings();
+	private final MarkWriter writer;
 
 	private final Supplier<LockOperations> operations;
 
@@ -70,26 +68,31 @@ public final class Marks {
 	 */
 	public Marks(Supplier<LockOperations> operations, BeanFactory beans) {
 		this.operations = operations;
+		this.writer = new MarkWriter(operations);
 		this.settings = SingletonSupplier
 			.of(() -> beans.getBeanProvider(LockSettings.class).getIfUnique(LockSettings::defaults));
 		this.commits = SingletonSupplier
 			.of(() -> beans.getBeanProvider(CommitWatch.class).getIfAvailable(() -> CommitWatch.NONE));
 	}
 
-	Runnable watchCommits(MethodInvocation invocation, OnceCall call) {
-		return this.commits.obtain().watch(invocation, call);
+	CommitWatch commits() {
+		return this.commits.obtain();
+	}
+
+	MarkWriter writer() {
+		return this.writer;
 	}
 
 	/**
 	 * Look for marks without holding their locks.
+	 * @param start when the call began, by {@link System#nanoTime()}
 	 * @return a stage that fails only with a {@link DuplicateCallException}
 	 */
-	CompletableFuture<Void> peek(List<Mark> marks) {
+	CompletableFuture<Void> peek(List<Mark> marks, long start) {
 		if (!(this.operations.get() instanceof LockTemplate template) || !template.isRunning()) {
 			return CompletableFuture.completedFuture(null);
 		}
-		return LockTimer.SHARED
-			.limit(forAll(marks, (mark) -> read(template, mark, System.nanoTime())), PEEK_TIMEOUT.toNanos())
+		return LockTimer.SHARED.limit(look(marks, start, (mark) -> read(template, mark)), PEEK_TIMEOUT.toNanos())
 			.exceptionally((failure) -> {
 				if (Futures.unwrapAll(failure) instanceof DuplicateCallException duplicate) {
 					throw duplicate;
@@ -100,25 +103,45 @@ public final class Marks {
 
 	/**
 	 * Look for marks under their locks.
-	 * @param tokens the fencing tokens of the caller, by the keys of its locks
+	 * @param leases the leases of the caller, by their keys
 	 * @param start when the call began, by {@link System#nanoTime()}
 	 * @return a stage that fails with a {@link DuplicateCallException}, or with the
 	 * failure of the store
 	 */
-	CompletableFuture<Void> check(List<Mark> marks, Map<String, Long> tokens, long start) {
+	CompletableFuture<Void> check(List<Mark> marks, Map<String, LockLease> leases, long start) {
 		LockOperations locks = this.operations.get();
-		return forAll(marks, (mark) -> {
+		return look(marks, start, (mark) -> {
 			Long token = this.expected.get(mark.spec().key());
-			if (token != null && token.equals(tokens.get(mark.lock().key()))) {
-				throw duplicate(mark, start, null);
+			if (token != null && token == fencingToken(mark, leases)) {
+				return CompletableFuture.completedFuture(FOR_UNKNOWN_TIME);
 			}
-			return (locks instanceof LockTemplate template) ? readInTime(template, mark, start)
-					: probe(locks, mark, start);
+			return (locks instanceof LockTemplate template) ? readInTime(template, mark) : probe(locks, mark);
 		});
 	}
 
-	private CompletionStage<?> readInTime(LockTemplate template, Mark mark, long start) {
-		return LockTimer.SHARED.limit(read(template, mark, start), this.settings.obtain().responseTimeout().toNanos())
+	/**
+	 * Read all marks, so that the exception can tell whether some keys are new.
+	 * @param reading returns how long a mark lasts, or empty if there is none
+	 */
+	private CompletableFuture<Void> look(List<Mark> marks, long start,
+			Function<Mark, CompletionStage<Optional<Duration>>> reading) {
+		Findings findings = new Findings();
+		return Batches.forAll(marks, (mark) -> {
+			// The store may still lack the mark of a success in this instance
+			CompletionStage<Optional<Duration>> left = this.writer.isPending(mark)
+					? CompletableFuture.completedFuture(Optional.of(mark.time())) : reading.apply(mark);
+			return left.thenAccept((time) -> findings.add(mark, time.orElse(null)));
+		}).handle((all, failure) -> {
+			findings.refuseDuplicate(start);
+			if (failure != null) {
+				throw new CompletionException(Futures.unwrap(failure));
+			}
+			return null;
+		});
+	}
+
+	private CompletionStage<Optional<Duration>> readInTime(LockTemplate template, Mark mark) {
+		return LockTimer.SHARED.limit(read(template, mark), this.settings.obtain().responseTimeout().toNanos())
 			.exceptionallyCompose((failure) -> CompletableFuture.failedFuture((Futures
 				.unwrapAll(failure) instanceof TimeoutException) ? new LockStoreUnavailableException(
 						"It is unknown whether %s has already run for lock '%s': the store gave no reply in time. Try again later."
@@ -126,64 +149,63 @@ public final class Marks {
 						failure) : failure));
 	}
 
-	private static CompletableFuture<Void> read(LockTemplate template, Mark mark, long start) {
-		return template.state(mark.spec().key()).thenAccept((state) -> {
-			if (state.holder() != null) {
-				throw duplicate(mark, start, state.remaining());
-			}
-		}).toCompletableFuture();
+	private static CompletableFuture<Optional<Duration>> read(LockTemplate template, Mark mark) {
+		return template.store().timeLeft(mark.spec().key()).toCompletableFuture();
 	}
 
 	/**
 	 * Other operations than ours need not be able to inspect a lock.
 	 */
-	private static CompletionStage<?> probe(LockOperations locks, Mark mark, long start) {
+	private static CompletionStage<Optional<Duration>> probe(LockOperations locks, Mark mark) {
 		return locks.tryAcquireAsync(mark.spec().withWaitTime(Duration.ZERO).withTtl(Duration.ofSeconds(1)))
-			.thenCompose((lease) -> lease.orElseThrow(() -> duplicate(mark, start, null)).releaseAsync());
+			.thenCompose(
+					(lease) -> lease.isPresent() ? lease.get().releaseAsync().thenApply((ended) -> Optional.empty())
+							: CompletableFuture.completedFuture(FOR_UNKNOWN_TIME));
 	}
 
-	private static DuplicateCallException duplicate(Mark mark, long start, @Nullable Duration remaining) {
-		return new DuplicateCallException(mark.lock().key(), mark.method(), Duration.ofNanos(System.nanoTime() - start),
-				remaining);
+	void expect(List<Mark> marks, Map<String, LockLease> leases) {
+		marks.forEach((mark) -> this.expected.put(mark.spec().key(), fencingToken(mark, leases)));
 	}
 
-	void expect(List<Mark> marks, Map<String, Long> tokens) {
-		marks.forEach((mark) -> this.expected.put(mark.spec().key(), tokens.getOrDefault(mark.lock().key(), 0L)));
+	void forget(List<Mark> marks, Map<String, LockLease> leases) {
+		marks.forEach((mark) -> this.expected.remove(mark.spec().key(), fencingToken(mark, leases)));
 	}
 
-	void forget(List<Mark> marks, Map<String, Long> tokens) {
-		marks.forEach((mark) -> this.expected.remove(mark.spec().key(), tokens.getOrDefault(mark.lock().key(), 0L)));
-	}
-
-	/**
-	 * Leave marks. The work is done, so a failure must not reach its caller.
-	 * @return a stage that does not fail
-	 */
-	CompletableFuture<Void> write(List<Mark> marks) {
-		LockOperations locks = this.operations.get();
-		return forAll(marks, (mark) -> locks.throttleAsync(mark.spec(), mark.time())).exceptionally((failure) -> {
-			Mark first = marks.get(0);
-			this.warnings.warn(logger,
-					"%s has succeeded for lock '%s', but that could not be stored, so a duplicate may run: %s"
-						.formatted(first.method(), LockException.printable(first.lock().key()),
-								Futures.reason(failure)),
-					first.method());
-			return null;
-		});
+	private static long fencingToken(Mark mark, Map<String, LockLease> leases) {
+		LockLease lease = leases.get(mark.lock().key());
+		return (lease != null) ? lease.fencingToken() : 0;
 	}
 
 	/**
-	 * Send a request for each mark, in batches, until one fails.
+	 * The replies to one look, which arrive in any order.
 	 */
-	private static CompletableFuture<Void> forAll(List<Mark> marks, Function<Mark, CompletionStage<?>> request) {
-		CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
-		for (int from = 0; from < marks.size(); from += LockLeases.MAX_BATCH) {
-			List<Mark> batch = marks.subList(from, Math.min(from + LockLeases.MAX_BATCH, marks.size()));
-			all = all.thenCompose((before) -> CompletableFuture.allOf(batch.stream()
-				.map((mark) -> request.apply(mark).toCompletableFuture())
-				.toArray(CompletableFuture[]::new)));
+	private static final class Findings {
+
+		private final List<String> newKeys = new ArrayList<>();
+
+		private @Nullable Mark found;
+
+		private Duration left = Duration.ZERO;
+
+		synchronized void add(Mark mark, @Nullable Duration time) {
+			if (time == null) {
+				this.newKeys.add(mark.lock().key());
+			}
+			// The key decides which annotation handles the duplicate, so not any will do
+			else if (this.found == null || mark.lock().key().compareTo(this.found.lock().key()) < 0) {
+				this.found = mark;
+				this.left = time;
+			}
 		}
-		return all;
+
+		synchronized void refuseDuplicate(long start) {
+			if (this.found != null) {
+				throw new DuplicateCallException(this.found.lock().key(), this.found.method(),
+						Duration.ofNanos(System.nanoTime() - start), this.left.isZero() ? null : this.left,
+						this.newKeys);
+			}
+		}
+
 	}
 
 }

@@ -10,15 +10,18 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
 import io.distributedlock.once.OnceFor.Mark;
 import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
 
 /**
- * One call of a method with {@code onceFor}. It {@link #peek() peeks} before it waits for
- * its locks, {@link #check checks} when it has them, and leaves its marks if it succeeds.
+ * One call of a method with {@code onceFor}. It {@link #peek() peeks} if it has to wait
+ * for its locks, {@link #check checks} when it has them, and leaves its marks if it
+ * succeeds.
  * <p>
  * Success takes two events if the call is part of its caller's transaction: the
  * {@link #end end} of the method, and the {@link #callerCompleted commit}. They come in
  * any order and on any threads. Each keeps the locks until its stage has completed, so
- * the marks are there before the next holder looks.
+ * the marks are there before the next holder looks. If they are not stored by then, the
+ * {@link MarkWriter} keeps the locks.
  *
  * @since 0.1.0
  * @hidden
@@ -32,7 +35,9 @@ public final class OnceCall {
 
 	private final List<Mark> marks;
 
-	private final Map<String, Long> tokens = new HashMap<>();
+	private final Map<String, LockLease> leases = new HashMap<>();
+
+	private volatile @Nullable CompletableFuture<Void> peek;
 
 	/**
 	 * Whether the method has begun, and its outcome is open.
@@ -58,11 +63,27 @@ public final class OnceCall {
 	}
 
 	/**
-	 * Refuse a duplicate that need not wait for its locks.
+	 * Return whether a lock would affect more than this call if the current thread
+	 * acquired it: a transaction, the entities of the thread, or its other locks.
+	 * @return whether a duplicate must not acquire a lock on this thread
+	 */
+	public boolean mustPeekFirstOnThread() {
+		return LockLease.current().isPresent() || this.store.commits().threadHasResources();
+	}
+
+	/**
+	 * Refuse a duplicate that does not have its locks. Only the first call asks the
+	 * store.
 	 * @return a stage that fails only with a {@link DuplicateCallException}
 	 */
 	public CompletableFuture<Void> peek() {
-		return this.store.peek(this.marks);
+		CompletableFuture<Void> look = this.peek;
+		if (look == null) {
+			// Two threads may both get here, which only costs a request
+			look = this.store.peek(this.marks, this.start);
+			this.peek = look;
+		}
+		return look;
 	}
 
 	/**
@@ -72,8 +93,8 @@ public final class OnceCall {
 	 * failure of the store
 	 */
 	public CompletableFuture<Void> check(List<LockLease> leases) {
-		leases.forEach((lease) -> this.tokens.put(lease.key(), lease.fencingToken()));
-		return this.store.check(this.marks, this.tokens, this.start);
+		leases.forEach((lease) -> this.leases.put(lease.key(), lease));
+		return this.store.check(this.marks, this.leases, this.start);
 	}
 
 	/**
@@ -90,7 +111,7 @@ public final class OnceCall {
 	 */
 	public Runnable beginOnThread(MethodInvocation invocation) {
 		begin();
-		return this.store.watchCommits(invocation, this);
+		return this.store.commits().watch(invocation, this);
 	}
 
 	/**
@@ -99,7 +120,7 @@ public final class OnceCall {
 	 */
 	public synchronized void expectSuccess() {
 		if (this.open) {
-			this.store.expect(this.marks, this.tokens);
+			this.store.expect(this.marks, this.leases);
 		}
 	}
 
@@ -177,13 +198,16 @@ public final class OnceCall {
 		}
 		this.open = false;
 		if (!good) {
-			this.store.forget(this.marks, this.tokens);
+			this.store.forget(this.marks, this.leases);
 		}
 		return good;
 	}
 
 	private CompletableFuture<Void> markIf(boolean succeeded) {
-		return succeeded ? this.store.write(this.marks).thenRun(() -> this.store.forget(this.marks, this.tokens))
+		return succeeded
+				? this.store.writer()
+					.write(this.marks, this.leases)
+					.thenRun(() -> this.store.forget(this.marks, this.leases))
 				: CompletableFuture.completedFuture(null);
 	}
 

@@ -4,10 +4,9 @@
  * an ordinary lock that is left to expire, so every store has them. Begin with
  * {@link io.distributedlock.once.OnceCall}.
  * <p>
- * A call looks for its marks twice. The look under the lock decides. The look before it
- * keeps a duplicate from waiting for a busy lock until its mark has expired. One script
- * cannot look and acquire, because a mark and its lock are in different slots of a
- * Cluster.
+ * The look under the lock decides. A call that has to wait also peeks without the lock,
+ * so that a duplicate does not wait until its mark has expired. One script cannot look
+ * and acquire, because a mark and its lock are in different slots of a Cluster.
  */
 @NullMarked
 package io.distributedlock.once;

@@ -2,7 +2,9 @@ package io.distributedlock.redis;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -63,6 +65,11 @@ public final class RedisLockStore implements LockStore {
 	private static final LuaScript MARK = LuaScript.load("mark.lua");
 
 	private static final LuaScript TRANSFER = LuaScript.load("transfer.lua");
+
+	/**
+	 * The reply to {@code PTTL} for a key that does not exist.
+	 */
+	private static final long NO_SUCH_KEY = -2;
 
 	private final RedisConnectionSettings connection;
 
@@ -202,7 +209,14 @@ public final class RedisLockStore implements LockStore {
 		if (guard == null) {
 			return answer;
 		}
-		return answer.thenCompose((reply) -> guard.check(reply, command));
+		return answer.thenCompose((reply) -> {
+			if (request.isMark() && reply instanceof AcquireReply.Busy busy) {
+				// An earlier attempt may have left this mark without the replicas
+				LeaseRequest earlier = new LeaseRequest(request.key(), busy.holder(), request.ttl());
+				return guard.confirm(new LockCommand(Action.TRY, this.keys, earlier)).thenApply((confirmed) -> reply);
+			}
+			return guard.check(reply, command);
+		});
 	}
 
 	private CompletableFuture<AcquireReply> acquireReply(RedisSession current, LeaseRequest request,
@@ -265,9 +279,6 @@ public final class RedisLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
-		if (request.isMark()) {
-			return CompletableFuture.completedStage(true);
-		}
 		if (request.permits() > 1) {
 			LockCommand command = new LockCommand(Action.KEEP, this.keys, request);
 			session().batcher().send(command);
@@ -297,6 +308,22 @@ public final class RedisLockStore implements LockStore {
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
 		return inspect(key, this.keys.lock(key), false);
+	}
+
+	/**
+	 * {@inheritDoc}
+	 * @hidden
+	 */
+	@InternalApi
+	@Override
+	public CompletionStage<Optional<Duration>> timeLeft(String key) {
+		LockConnection<RedisServers> connection = session().connection();
+		return connection.connected().commands().pttl(this.keys.lock(key)).handle((millis, failure) -> {
+			if (failure != null) {
+				throw new CompletionException(connection.failed(RedisErrors.translate(failure)));
+			}
+			return (millis != NO_SUCH_KEY) ? Optional.of(Duration.ofMillis(Math.max(millis, 0))) : Optional.empty();
+		});
 	}
 
 	/**

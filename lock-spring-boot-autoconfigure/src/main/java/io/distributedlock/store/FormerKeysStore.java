@@ -134,6 +134,10 @@ public final class FormerKeysStore implements LockStore {
 
 	@Override
 	public CompletionStage<Boolean> release(LeaseRequest request) {
+		if (request.isMark()) {
+			// The engine releases whatever it has given up, but the success has happened
+			return CompletableFuture.completedStage(true);
+		}
 		try {
 			FormerKeysClaim claim = request.formerKeys();
 			return (claim != null) ? keys(request, claim).release() : this.store.release(request);

@@ -124,14 +124,26 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	}
 
 	/**
-	 * Return whether the owner will only leave the lock to expire, after the time to live
-	 * with which it acquires it. A store may ignore this.
-	 * @return whether the lock needs no fencing token and no {@link LockStore#keep}
+	 * Return whether the lock is the mark of a success, which its owner never releases. A
+	 * store may ignore this.
+	 * @return whether the lock needs no fencing token, and should stay even if the
+	 * request fails
 	 * @hidden
 	 */
 	@InternalApi
 	public boolean isMark() {
-		return this.owner.endsWith(MARK);
+		return isMark(this.owner);
+	}
+
+	/**
+	 * Return whether an owner has asked for a {@link #isMark() mark}.
+	 * @param owner the ID of the owner
+	 * @return whether it has
+	 * @hidden
+	 */
+	@InternalApi
+	public static boolean isMark(String owner) {
+		return owner.endsWith(MARK);
 	}
 
 	/**

@@ -1,7 +1,9 @@
 package io.distributedlock.store;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
@@ -148,6 +150,19 @@ public interface LockStore {
 	 * @return the state of the lock
 	 */
 	CompletionStage<LockState> inspect(String key);
+
+	/**
+	 * Return how long a lock lasts. A store can override this to save the rest of
+	 * {@link #inspect}.
+	 * @param key the key of the lock
+	 * @return the time, which is zero if it is unknown, or empty if the lock is free
+	 * @hidden
+	 */
+	@InternalApi
+	default CompletionStage<Optional<Duration>> timeLeft(String key) {
+		return inspect(key)
+			.thenApply((state) -> (state.holder() != null) ? Optional.of(state.remaining()) : Optional.empty());
+	}
 
 	/**
 	 * Return the locks that are held, page by page. A lock that is held from the first

@@ -21,6 +21,10 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.OnContention;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ScheduledLock;
+import io.distributedlock.engine.LockActivity.Hold;
+import io.distributedlock.engine.LockAttempt;
+import io.distributedlock.engine.LockListener;
+import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.test.AutoConfigureTestLocks;
 import io.distributedlock.test.Simulation;
@@ -104,6 +108,9 @@ class OnceForTests {
 	@Autowired
 	private Replies replies;
 
+	@Autowired
+	private Acquisitions acquisitions;
+
 	@Test
 	void duplicateDoesNotWaitForABusyLock() throws Exception {
 		this.orders.pay(ID, PAID);
@@ -133,7 +140,14 @@ class OnceForTests {
 	@Test
 	void oneUsedKeyRefusesTheCallAndARefusalUsesNone() {
 		this.orders.payAll(IntStream.range(0, 600).mapToObj((i) -> "a" + i).toList());
-		assertDuplicate(() -> this.orders.payAll(List.of("a99", "b")));
+		assertThatExceptionOfType(DuplicateCallException.class)
+			.isThrownBy(() -> this.orders.payAll(List.of("a99", "a1", "b")))
+			.withMessageContainingAll("has already run for lock 'order::a1'",
+					"has not run for 1 of them, such as 'order::b'")
+			.satisfies((ex) -> assertThat(ex.restate(ex.getKey(), Duration.ZERO)).hasMessage(ex.getMessage()));
+		assertThatExceptionOfType(DuplicateCallException.class)
+			.isThrownBy(() -> this.orders.payAll(List.of("a99", "a1")))
+			.withMessageContaining("Do not repeat it");
 		this.orders.payAll(List.of("b", "c".repeat(LockSpec.MAX_KEY_LENGTH)));
 		assertDuplicate(() -> this.orders.payAll(List.of("c".repeat(LockSpec.MAX_KEY_LENGTH))));
 	}
@@ -363,8 +377,57 @@ class OnceForTests {
 			this.locks.outage();
 			runs.incrementAndGet();
 		});
-		this.orders.send(ID, runs::incrementAndGet);
+		assertDuplicate(() -> this.orders.send(ID, runs::incrementAndGet));
+		this.orders.send("8", runs::incrementAndGet);
 		assertThat(runs).hasValue(2);
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	@Tag("full")
+	void lockOutlastsTheTransactionOfTheCallerUntilTheMarkIsStored(boolean reactive) throws Exception {
+		AtomicReference<Simulation> outage = new AtomicReference<>();
+		Flux<Integer> stream = this.orders.stream(ID, Flux.just(1));
+		if (reactive) {
+			TransactionalOperator.create(this.replies)
+				.transactional(stream.doOnComplete(() -> outage.set(this.locks.outage())))
+				.blockLast();
+		}
+		else {
+			inTransaction(() -> {
+				this.orders.pay(ID, PAID);
+				outage.set(this.locks.outage());
+				return "commit";
+			});
+		}
+		assertThat(((LockTemplate) this.locks.operations()).activity(9).holds()).extracting(Hold::key)
+			.containsExactly("order::7");
+		outage.get().close();
+		await().until(() -> !this.locks.isHeld("order::7"));
+		assertDuplicate(reactive ? stream::blockLast : () -> this.orders.pay(ID, PAID));
+	}
+
+	@Test
+	void duplicateTakesNoLockWhereThatWouldAffectOthers() throws Exception {
+		Flux<Integer> stream = this.orders.stream(ID, Flux.just(1));
+		stream.blockLast();
+		this.orders.pay(ID, PAID);
+		this.orders.payAll(List.of(ID));
+		this.orders.send(ID, List.of()::size);
+		// The mark of a success in another instance
+		this.locks.holdElsewhere("once.io.distributedlock.once.OnceForTests-Orders.payFenced::order::7");
+		int acquisitions = this.acquisitions.count.get();
+		inTransaction(() -> {
+			assertDuplicate(() -> this.orders.pay(ID, PAID));
+			return "commit";
+		});
+		assertDuplicate(TransactionalOperator.create(this.replies).transactional(stream)::blockLast);
+		assertDuplicate(() -> this.orders.payAll(List.of(ID, "8")));
+		assertDuplicate(() -> this.orders.send(ID, List.of()::size));
+		assertDuplicate(() -> this.orders.payFenced(ID));
+		assertThat(this.acquisitions.count).hasValue(acquisitions);
+		assertDuplicate(() -> this.orders.pay(ID, PAID));
+		assertThat(this.acquisitions.count).hasValue(acquisitions + 1);
 	}
 
 	@Test
@@ -475,7 +538,7 @@ class OnceForTests {
 
 	@Configuration(proxyBeanMethods = false)
 	@EnableTransactionManagement
-	@Import(Orders.class)
+	@Import({ Orders.class, Acquisitions.class })
 	static class Application {
 
 		@Bean
@@ -567,12 +630,27 @@ class OnceForTests {
 			return work;
 		}
 
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m", fenced = true)
+		void payFenced(String id) {
+		}
+
 		@DistributedLock(name = "configured")
 		void configured() {
 		}
 
 		@DistributedLock(name = "off", onceFor = "1m")
 		void off() {
+		}
+
+	}
+
+	static class Acquisitions implements LockListener {
+
+		private final AtomicInteger count = new AtomicInteger();
+
+		@Override
+		public void acquiring(LockAttempt attempt) {
+			this.count.incrementAndGet();
 		}
 
 	}

@@ -112,6 +112,22 @@ class ReplicationIntegrationTests {
 	}
 
 	@Test
+	void markOfAnEarlierAttemptCountsOnlyWhenTheReplicaHasIt() {
+		this.guarded.acquire(PATIENT).close();
+		this.redis.replica().pause();
+		LockSpec mark = LockSpec.of("mark").asMark();
+		for (int attempt = 0; attempt < 2; attempt++) {
+			assertThatExceptionOfType(LockStoreUnavailableException.class)
+				.isThrownBy(() -> this.guarded.throttle(mark, Duration.ofHours(1)));
+			assertThat(this.redis.master().cli("GET", "lock:{mark}")).isNotNull();
+		}
+		this.redis.replica().resume();
+		Awaitility.await()
+			.ignoreException(LockNotReplicatedException.class)
+			.until(() -> !this.guarded.throttle(mark, Duration.ofHours(1)));
+	}
+
+	@Test
 	void replicaHasEveryHolderOfASharedLock() {
 		LockSpec shared = PATIENT.withMode(LockMode.SHARED);
 		List<LockLease> leases = new ArrayList<>();

@@ -1,5 +1,6 @@
 package io.distributedlock.interceptor.call;
 
+import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -73,10 +74,15 @@ final class PublisherExecution {
 		OnceCall once = new OnceCall(this.marks, call.marks());
 		ReactiveAdapter adapter = call.method().result().adapter();
 		Function<LockException, Publisher<Object>> refuse = (reason) -> refuse(reason, invocation, call);
-		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, call, context)), (locks) -> {
+		// A scope would keep the lock of a duplicate until its end
+		boolean peekFirst = call.mustPeekFirst() || SubscriptionLocks.areIn(context)
+				|| (this.scopes != null && this.scopes.find(context) != null);
+		LockedCall checked = peekFirst ? call
+				: new LockedCall(call.method(), List.of(call.specs().get(0).checkedBy(once::peek)), call.definitions());
+		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, checked, context)), (locks) -> {
 			LockException reason = locks.reason();
 			if (reason != null) {
-				return refuse.apply(reason);
+				return after(once::peek, Flux.defer(() -> refuse.apply(reason)), refuse);
 			}
 			Flux<Object> body = Flux.defer(() -> {
 				once.begin();
@@ -92,7 +98,7 @@ final class PublisherExecution {
 		}, (locks) -> releaseAfter(() -> once.end(true), locks),
 				(locks, failure) -> releaseAfter(() -> once.end(false), locks),
 				(locks) -> releaseAfter(once::cancelled, locks));
-		return after(once::peek, locked, refuse);
+		return peekFirst ? after(once::peek, locked, refuse) : locked;
 	}
 
 	private static Mono<?> releaseAfter(Supplier<CompletableFuture<?>> last, SubscriptionLocks locks) {

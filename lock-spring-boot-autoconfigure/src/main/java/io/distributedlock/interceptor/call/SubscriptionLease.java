@@ -71,6 +71,11 @@ record SubscriptionLease(ReactiveHold hold, LockLease lease) implements LockLeas
 	}
 
 	@Override
+	public boolean holdUntil(CompletionStage<?> end) {
+		return this.lease.holdUntil(end);
+	}
+
+	@Override
 	public void detach() {
 		// Belongs to no thread
 	}

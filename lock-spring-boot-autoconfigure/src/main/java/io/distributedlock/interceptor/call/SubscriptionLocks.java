@@ -109,6 +109,13 @@ final class SubscriptionLocks {
 			.create((sink) -> new SubscriptionLocks(operations, call, outer, scope, keep, innerScopes).acquire(sink));
 	}
 
+	/**
+	 * Return whether an outer subscription holds locks.
+	 */
+	static boolean areIn(ContextView context) {
+		return context.hasKey(CONTEXT_KEY);
+	}
+
 	private void acquire(MonoSink<SubscriptionLocks> sink) {
 		Disposable acquisition = Flux.concat(acquisitions()).subscribe(null, (failure) -> {
 			discard();

@@ -8,12 +8,16 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Question to all nodes for the state of a lock. The holder is the owner that holds it on
- * a majority.
+ * Request to all nodes for the state of a lock. The holder is the owner that holds it on
+ * a majority. If the nodes without a reply could complete a majority, the request fails.
+ * <p>
+ * A mark is written only after a success, so one node that has it is enough. It is gone
+ * only if a majority lacks it, as after a forced release that a node has missed.
  */
 final class Inspection extends Ballot<LockState> {
 
@@ -26,7 +30,8 @@ final class Inspection extends Ballot<LockState> {
 	/**
 	 * Create an inspection.
 	 * @param thorough whether to wait for the answers of all nodes until the time is up,
-	 * even if some of them decide
+	 * even if some of them decide. Such an inspection serves a list, which leaves out a
+	 * lock that is in doubt
 	 */
 	Inspection(Quorum quorum, String key, boolean thorough) {
 		super(quorum, quorum.voters());
@@ -45,11 +50,25 @@ final class Inspection extends Ballot<LockState> {
 
 	@Override
 	boolean isDecided() {
-		if (this.thorough) {
-			return false;
-		}
-		long free = states().filter((state) -> state.holder() == null).count();
-		return free >= majority() || held() != null;
+		return !this.thorough && (isFree() || held() != null);
+	}
+
+	private boolean isFree() {
+		return states().filter((state) -> state.holder() == null).count() >= majority();
+	}
+
+	/**
+	 * Return whether no owner can have a majority, whatever the other nodes would reply.
+	 */
+	private boolean hasNoHolder() {
+		return answers() >= majority() && states().map(LockState::holder)
+			.allMatch((holder) -> holder == null || quorum().isImpossibleWithout(answers() - remaining(holder).size()));
+	}
+
+	private @Nullable LockState anyMark() {
+		return states().filter((state) -> state.holder() != null && LeaseRequest.isMark(state.holder()))
+			.findFirst()
+			.orElse(null);
 	}
 
 	/**
@@ -110,10 +129,13 @@ final class Inspection extends Ballot<LockState> {
 	@Override
 	void ended() {
 		LockState held = held();
+		if (held == null && !isFree()) {
+			held = anyMark();
+		}
 		if (held != null) {
 			this.result.complete(held);
 		}
-		else if (answers() >= majority()) {
+		else if (this.thorough ? answers() >= majority() : hasNoHolder()) {
 			LockState queue = longestQueue();
 			this.result.complete(new LockState(this.key, null, null, Duration.ZERO, latestToken(), queue.waiters(),
 					queue.waiting()));

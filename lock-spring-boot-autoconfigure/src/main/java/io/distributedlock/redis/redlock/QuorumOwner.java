@@ -578,7 +578,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 			if (!this.granted && (vote == null || isGiven(vote))) {
 				withdraw(voter);
 			}
-			else if (vote == null && isEnded()) {
+			else if (vote == null && isEnded() && !request().isMark()) {
 				// The question may reach the node after the release, which took another
 				// way
 				voter.node().removeLater(scripts().release(request()));
@@ -587,9 +587,13 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 		/**
 		 * Withdraw a vote, unless it belongs to a lease that was granted earlier and may
-		 * still be held. An owner that has ended leaves nothing behind.
+		 * still be held. An owner that has ended leaves nothing behind. Only a mark
+		 * always stays, as its success has happened.
 		 */
 		private void withdraw(NodeConnection voter) {
+			if (request().isMark()) {
+				return;
+			}
 			if (isEnded()) {
 				voter.remove(scripts().release(request()));
 			}

@@ -84,11 +84,14 @@ final class QuorumOwners {
 	}
 
 	/**
-	 * Note that an owner has the lock. It stays known until it releases the lock. Owners
-	 * whose lease has run out are removed now and then.
+	 * Note that an owner has the lock. It stays known until it releases the lock, which
+	 * that of a mark never does. Owners whose lease has run out are removed now and then.
 	 */
 	void granted(QuorumOwner owner) {
 		this.waiting.remove(owner);
+		if (owner.request().isMark()) {
+			forget(owner);
+		}
 		if (this.known.size() > this.purgeSize) {
 			long now = System.nanoTime();
 			this.known.values().removeIf((each) -> each.isExpired(now) && !this.waiting.contains(each));

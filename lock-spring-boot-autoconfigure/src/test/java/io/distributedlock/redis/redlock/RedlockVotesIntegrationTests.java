@@ -16,6 +16,7 @@ import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.redis.internal.LuaScript;
@@ -93,6 +94,40 @@ class RedlockVotesIntegrationTests {
 		}
 		this.nodes.heal();
 		this.store.stop();
+	}
+
+	@Test
+	void lockTokenIsNotCalledInvalidWhileTheNodeThatDecidesIsAway() {
+		LockTemplate locks = RedlockServers.template(this.nodes.proxiedStore(RedlockServers.settings()));
+		try {
+			LockToken token = locks.acquire(SPEC).toLockToken(Duration.ofMinutes(1));
+			Awaitility.await()
+				.until(() -> this.nodes.all()
+					.stream()
+					.allMatch((node) -> String.valueOf(node.cli("GET", "lock:{k}")).contains(":token#")));
+			this.nodes.server(1).cli("DEL", "lock:{k}");
+			this.nodes.proxy(2).cutWhen((request) -> true);
+			assertThatExceptionOfType(LockStoreUnavailableException.class)
+				.isThrownBy(() -> locks.execute(SPEC, token, LockLease::key));
+			this.nodes.heal();
+			Awaitility.await()
+				.ignoreException(LockStoreUnavailableException.class)
+				.until(() -> "k".equals(locks.execute(SPEC, token, LockLease::key)));
+		}
+		finally {
+			locks.stop();
+		}
+	}
+
+	@Test
+	void voteForAMarkStaysAlthoughItsRoundHasFailed() {
+		LeaseRequest mark = new LeaseRequest("k", LeaseRequest.ofMark(REQUEST.owner()), REQUEST.ttl());
+		NodeFault.OUT_OF_MEMORY.inject(this.nodes, 1);
+		NodeFault.OUT_OF_MEMORY.inject(this.nodes, 2);
+		assertThat(this.store.acquire(mark, false).toCompletableFuture()).failsWithin(Duration.ofSeconds(30));
+		// A withdrawal would be ahead of this request on the connection
+		await(this.store.scan(null, 10));
+		assertThat(this.nodes.server(0).cli("GET", "lock:{k}")).isEqualTo(mark.owner());
 	}
 
 	/**

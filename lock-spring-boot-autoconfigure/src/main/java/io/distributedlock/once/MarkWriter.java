@@ -1,0 +1,124 @@
+package io.distributedlock.once;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+
+import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.Warnings;
+import io.distributedlock.once.OnceFor.Mark;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores the marks of calls that have succeeded. The caller waits for one attempt. If the
+ * store is unavailable, further attempts follow in the background, and the locks stay
+ * held meanwhile: their next holder would find no mark.
+ * <p>
+ * The engine never releases a mark, so an attempt may find that of an earlier one whose
+ * reply was lost. That counts as stored.
+ */
+final class MarkWriter {
+
+	// Applications may have set the level of this logger
+	private static final Log logger = LogFactory.getLog(Marks.class);
+
+	private static final long FIRST_PAUSE = Duration.ofMillis(50).toNanos();
+
+	private static final long MAX_PAUSE = Duration.ofMillis(250).toNanos();
+
+	/**
+	 * The keys of the marks that are neither stored nor given up.
+	 */
+	private final Set<String> pending = ConcurrentHashMap.newKeySet();
+
+	private final Warnings warnings = new Warnings();
+
+	private final Supplier<LockOperations> operations;
+
+	MarkWriter(Supplier<LockOperations> operations) {
+		this.operations = operations;
+	}
+
+	boolean isPending(Mark mark) {
+		return this.pending.contains(mark.spec().key());
+	}
+
+	/**
+	 * Leave marks. The work is done, so a failure must not reach its caller.
+	 * @param leases the leases of the call, by their keys
+	 * @return a stage that does not fail. The caller may release its leases when it has
+	 * completed
+	 */
+	CompletableFuture<Void> write(List<Mark> marks, Map<String, LockLease> leases) {
+		long start = System.nanoTime();
+		marks.forEach((mark) -> this.pending.add(mark.spec().key()));
+		return attempt(marks).exceptionallyCompose((failure) -> {
+			CompletableFuture<Void> end = new CompletableFuture<>();
+			boolean held = true;
+			for (Mark mark : marks) {
+				LockLease lease = leases.get(mark.lock().key());
+				held &= lease == null || lease.holdUntil(end);
+			}
+			attemptEnded(marks, failure, start, end);
+			// Only the caller can keep the leases of other operations than ours
+			return held ? CompletableFuture.completedFuture(null) : end;
+		});
+	}
+
+	private CompletableFuture<Void> attempt(List<Mark> marks) {
+		return Batches.forAll(marks,
+				(mark) -> this.operations.get()
+					.throttleAsync(mark.spec(), mark.time())
+					.thenRun(() -> this.pending.remove(mark.spec().key())));
+	}
+
+	private void attemptEnded(List<Mark> marks, @Nullable Throwable failure, long start, CompletableFuture<Void> end) {
+		long elapsed = System.nanoTime() - start;
+		for (Mark mark : marks) {
+			if (failure != null && isPending(mark) && !isWorthRepeating(mark, failure, elapsed)) {
+				giveUp(mark, failure);
+			}
+		}
+		List<Mark> rest = marks.stream().filter(this::isPending).toList();
+		if (failure == null || rest.isEmpty()) {
+			end.complete(null);
+			return;
+		}
+		LockTimer.SHARED.schedule(() -> {
+			CompletionStage<Void> next = attempt(rest);
+			next.whenComplete((stored, nextFailure) -> attemptEnded(rest, nextFailure, start, end));
+		}, Math.min(FIRST_PAUSE + elapsed / 10, MAX_PAUSE));
+	}
+
+	/**
+	 * Others should not wait longer for the lock than if its holder had died, and a mark
+	 * is of no use after its period.
+	 */
+	private boolean isWorthRepeating(Mark mark, Throwable failure, long elapsed) {
+		return Futures.unwrapAll(failure) instanceof LockStoreUnavailableException && elapsed < mark.time().toNanos()
+				&& elapsed < Objects.requireNonNullElseGet(mark.lock().ttl(), this.operations.get()::defaultTtl)
+					.toNanos();
+	}
+
+	private void giveUp(Mark mark, Throwable failure) {
+		this.pending.remove(mark.spec().key());
+		this.warnings.warn(logger,
+				"%s has succeeded for lock '%s', but that could not be stored, so a duplicate may run: %s"
+					.formatted(mark.method(), LockException.printable(mark.lock().key()), Futures.reason(failure)),
+				mark.method());
+	}
+
+}
