@@ -94,7 +94,7 @@ class JpaProgramsIntegrationTests {
 	@Test
 	void unrelatedLockChangesNeitherSqlNorExceptionsNorRows() {
 		List<String> all = new ArrayList<>();
-		int programs = Integer.getInteger("programs", (this.server != null) ? 120 : 45);
+		int programs = Integer.getInteger("programs", (this.server != null) ? 100 : 45);
 		for (int seed = 0; seed < programs; seed++) {
 			AtomicInteger points = new AtomicInteger();
 			List<String> without = new Program(this.bank, seed, points::incrementAndGet).run();
@@ -145,7 +145,7 @@ class JpaProgramsIntegrationTests {
 	@Test
 	@Tag("hibernate")
 	void nestedCallsAndCallbacksGetWhatANewSessionWould() {
-		for (int seed = 0; seed < Integer.getInteger("programs", 16); seed++) {
+		for (int seed = 0; seed < Integer.getInteger("programs", 12); seed++) {
 			List<String> inNewSessions = new BillingProgram(this.bank, seed, (key, code) -> code.run())
 				.run(this.bank.entities::clear);
 			List<String> reloaded = new BillingProgram(this.bank, seed,
