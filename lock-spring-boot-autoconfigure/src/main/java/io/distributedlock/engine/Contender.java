@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.store.AcquireReply.Busy;
-import io.distributedlock.store.FormerKeysClaim;
+import io.distributedlock.store.CompanionKeysClaim;
 import io.distributedlock.store.LeaseRequest;
 import org.jspecify.annotations.Nullable;
 
@@ -122,7 +122,7 @@ final class Contender {
 	Contender(QueueKey queueKey, String owner, Duration waited) {
 		this.queueKey = queueKey;
 		LeaseRequest plain = new LeaseRequest(queueKey.key(), owner, queueKey.ttl(), waited);
-		this.request = queueKey.formerKeys().isEmpty() ? plain : FormerKeysClaim.addTo(plain, queueKey.formerKeys());
+		this.request = queueKey.formerKeys().isEmpty() ? plain : CompanionKeysClaim.addTo(plain, queueKey.formerKeys());
 	}
 
 	QueueKey queueKey() {
@@ -256,7 +256,7 @@ final class Contender {
 		// Negative if another thread has read the clock before the first question, but
 		// asks after it
 		return (waited <= 0) ? this.request : new LeaseRequest(this.request.key(), this.request.owner(),
-				this.request.ttl(), this.request.waited().plusNanos(waited), this.request.formerKeys());
+				this.request.ttl(), this.request.waited().plusNanos(waited), this.request.companionKeys());
 	}
 
 	/**

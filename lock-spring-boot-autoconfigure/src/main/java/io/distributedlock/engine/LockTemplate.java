@@ -27,7 +27,7 @@ import io.distributedlock.LockedAction;
 import io.distributedlock.LockedSection;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.internal.CompletionThreads;
-import io.distributedlock.store.FormerKeysStore;
+import io.distributedlock.store.CompanionKeysStore;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.watch.LockView;
@@ -62,7 +62,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	private final LockStore store;
 
-	private final FormerKeysStore withFormerKeys;
+	private final CompanionKeysStore withCompanionKeys;
 
 	private final LockSettings settings;
 
@@ -109,11 +109,11 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		Assert.notNull(store, "'store' must not be null");
 		Assert.notNull(settings, "'settings' must not be null");
 		this.store = store;
-		this.withFormerKeys = new FormerKeysStore(store);
+		this.withCompanionKeys = new CompanionKeysStore(store);
 		this.settings = settings;
 		this.clock = clock;
 		this.listeners = List.copyOf(listeners);
-		this.lifecycle = new EngineLifecycle(this.withFormerKeys, settings, this.listeners, clock, this.threadLeases,
+		this.lifecycle = new EngineLifecycle(this.withCompanionKeys, settings, this.listeners, clock, this.threadLeases,
 				this.completions);
 		this.blocking = new BlockingAcquisitions(this.lifecycle, settings, clock, this.threadLeases);
 	}
@@ -315,7 +315,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 */
 	@InternalApi
 	public CompletionStage<LockState> state(String key) {
-		return this.withFormerKeys.inspect(key);
+		return this.withCompanionKeys.inspect(key);
 	}
 
 	/**
@@ -437,7 +437,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 * @return the state of the lock before, with no holder if it was free
 	 */
 	public CompletionStage<LockState> forceRelease(String key) {
-		return this.withFormerKeys.forceRelease(key).whenComplete((before, failure) -> {
+		return this.withCompanionKeys.forceRelease(key).whenComplete((before, failure) -> {
 			LockEngine current = this.lifecycle.current();
 			String holder = (failure != null) ? null : before.holder();
 			if (holder != null && current != null) {

@@ -29,9 +29,9 @@ final class FormerKeysRequest implements KeyGroup {
 
 	private final LeaseRequest current;
 
-	private final FormerKeysClaim claim;
+	private final CompanionKeysClaim claim;
 
-	FormerKeysRequest(LockStore store, LeaseRequest request, FormerKeysClaim claim) {
+	FormerKeysRequest(LockStore store, LeaseRequest request, CompanionKeysClaim claim) {
 		this.store = store;
 		this.request = request;
 		this.current = new LeaseRequest(request.key(), request.owner(), request.ttl(), request.waited());

@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
  * @param ttl how long the store keeps the lock unless it is renewed or released
  * @param waited how long the owner has waited already. An owner that has waited longer
  * comes first
- * @param formerKeys internal, and null in every request that a store gets
+ * @param companionKeys internal, and null in every request that a store gets
  * @since 0.1.0
  */
 public record LeaseRequest(String key, String owner, Duration ttl, Duration waited,
-		@Nullable FormerKeysClaim formerKeys) {
+		@Nullable CompanionKeysClaim companionKeys) {
 
 	private static final int EXCLUSIVE = 1;
 
@@ -66,8 +66,8 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	 */
 	@InternalApi
 	@Override
-	public @Nullable FormerKeysClaim formerKeys() {
-		return this.formerKeys;
+	public @Nullable CompanionKeysClaim companionKeys() {
+		return this.companionKeys;
 	}
 
 	/**
@@ -152,7 +152,7 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	 * @return the request
 	 */
 	public LeaseRequest withTtl(Duration time) {
-		return new LeaseRequest(this.key, this.owner, time, this.waited, this.formerKeys);
+		return new LeaseRequest(this.key, this.owner, time, this.waited, this.companionKeys);
 	}
 
 }

@@ -59,7 +59,7 @@ public record TokenOwner(String instance, String hash, long fencingToken, @Nulla
 				"'label' must not be blank, and must have at most %d characters".formatted(LockToken.MAX_LABEL_LENGTH));
 		Assert.isTrue(label == null || decode(encode(label)).equals(label),
 				"'label' must not contain half a character");
-		FormerKeysClaim claim = lease.formerKeys();
+		CompanionKeysClaim claim = lease.companionKeys();
 		List<String> keys = new ArrayList<>((claim != null) ? claim.keys() : List.of());
 		boolean underFormerKey = keys.contains(storedKey);
 		if (underFormerKey) {

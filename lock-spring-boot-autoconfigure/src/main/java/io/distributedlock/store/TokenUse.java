@@ -65,7 +65,7 @@ public final class TokenUse {
 	 * @return the use, or null for any other lease
 	 */
 	public static @Nullable TokenUse of(LeaseRequest request) {
-		FormerKeysClaim claim = request.formerKeys();
+		CompanionKeysClaim claim = request.companionKeys();
 		return (claim != null) ? claim.tokenUse() : null;
 	}
 
@@ -74,10 +74,10 @@ public final class TokenUse {
 	 * @param key the key of the lock
 	 * @param user the owner of the use key
 	 * @param ttl the time to live of the lease
-	 * @return the request, which only a {@link FormerKeysStore} understands
+	 * @return the request, which only a {@link CompanionKeysStore} understands
 	 */
 	public LeaseRequest request(String key, String user, Duration ttl) {
-		return new LeaseRequest(key, user, ttl, Duration.ZERO, new FormerKeysClaim(this));
+		return new LeaseRequest(key, user, ttl, Duration.ZERO, new CompanionKeysClaim(this));
 	}
 
 	public TokenOwner owner() {

@@ -22,9 +22,9 @@ import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
 
 /**
- * Tests for {@link FormerKeysStore}, on a store whose steps the test orders.
+ * Tests for {@link CompanionKeysStore}, on a store whose steps the test orders.
  */
-class FormerKeysStoreTests {
+class CompanionKeysStoreTests {
 
 	private static final String CURRENT = "a-b-7";
 
@@ -34,7 +34,7 @@ class FormerKeysStoreTests {
 
 	private SteppedStore keys = new SteppedStore();
 
-	private FormerKeysStore store = new FormerKeysStore(this.keys);
+	private CompanionKeysStore store = new CompanionKeysStore(this.keys);
 
 	@Test
 	void freeLockTakesOneRoundTripAndSoDoesItsRelease() {
@@ -245,30 +245,30 @@ class FormerKeysStoreTests {
 
 	@Test
 	void tokenNamesTheFormerKeysThatFitAndKeepsItsPermits() {
-		String token = FormerKeysTokens.naming("app@host/1:x-y#17~5", List.of("ü #~+\n", "x".repeat(250), FORMER));
-		assertThat(FormerKeysTokens.namedBy(token)).containsExactly("ü #~+\n", FORMER);
+		String token = FormerKeyOwnerIds.naming("app@host/1:x-y#17~5", List.of("ü #~+\n", "x".repeat(250), FORMER));
+		assertThat(FormerKeyOwnerIds.namedBy(token)).containsExactly("ü #~+\n", FORMER);
 		assertThat(NoteText.field(token)).isEqualTo(token);
-		String onFormer = FormerKeysTokens.forFormerKey(token, 3, 1);
+		String onFormer = FormerKeyOwnerIds.forFormerKey(token, 3, 1);
 		assertThat(LeaseRequest.permits(onFormer)).isEqualTo(5);
-		assertThat(FormerKeysTokens.ownerOf(onFormer)).isEqualTo(token);
-		assertThat(List.of("secret", "a#1=x", "a#1=,", onFormer)).flatMap(FormerKeysTokens::namedBy).isEmpty();
+		assertThat(FormerKeyOwnerIds.ownerOf(onFormer)).isEqualTo(token);
+		assertThat(List.of("secret", "a#1=x", "a#1=,", onFormer)).flatMap(FormerKeyOwnerIds::namedBy).isEmpty();
 	}
 
 	@Test
 	void noDefaultMethodHidesThatOfTheStoreOrTheEngine() throws Exception {
-		Class<?> listener = Class.forName(FormerKeysStore.class.getName() + "$TranslatingListener");
-		assertThat(Stream.of(FormerKeysStore.class, listener).flatMap((type) -> Stream.of(type.getMethods())))
+		Class<?> listener = Class.forName(CompanionKeysStore.class.getName() + "$TranslatingListener");
+		assertThat(Stream.of(CompanionKeysStore.class, listener).flatMap((type) -> Stream.of(type.getMethods())))
 			.filteredOn((method) -> !Modifier.isStatic(method.getModifiers()))
 			.noneMatch(Method::isDefault);
 	}
 
 	private void reset() {
 		this.keys = new SteppedStore();
-		this.store = new FormerKeysStore(this.keys);
+		this.store = new CompanionKeysStore(this.keys);
 	}
 
 	private static LeaseRequest request(int owner, String... formerKeys) {
-		return FormerKeysClaim.addTo(new LeaseRequest(CURRENT, "here#" + owner, TTL), List.of(formerKeys));
+		return CompanionKeysClaim.addTo(new LeaseRequest(CURRENT, "here#" + owner, TTL), List.of(formerKeys));
 	}
 
 	private static <T> T join(CompletionStage<T> stage) {
@@ -331,7 +331,7 @@ class FormerKeysStoreTests {
 
 		@Override
 		public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
-			assertThat(request.formerKeys()).isNull();
+			assertThat(request.companionKeys()).isNull();
 			if (request.key().equals(this.losesRequestsFor)) {
 				return CompletableFuture.failedFuture(new LockStoreUnavailableException("lost", null));
 			}

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * How far one owner has got with the former keys of its lock. All requests of the owner
- * carry the same claim, so the {@link FormerKeysStore} needs no table of owners.
+ * carry the same claim, so the {@link CompanionKeysStore} needs no table of owners.
  * <p>
  * The requests of an owner {@link #inTurn take turns}, as one of them could otherwise
  * give back the key or the place in a queue that another one counts on. A store may
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @hidden
  */
 @InternalApi
-public final class FormerKeysClaim {
+public final class CompanionKeysClaim {
 
 	private final List<String> keys;
 
@@ -67,12 +67,12 @@ public final class FormerKeysClaim {
 
 	private volatile boolean ended;
 
-	private FormerKeysClaim(List<String> keys) {
+	private CompanionKeysClaim(List<String> keys) {
 		this.keys = keys;
 		this.tokenUse = null;
 	}
 
-	FormerKeysClaim(TokenUse tokenUse) {
+	CompanionKeysClaim(TokenUse tokenUse) {
 		this.keys = tokenUse.owner().formerKeys();
 		this.tokenUse = tokenUse;
 	}
@@ -85,8 +85,8 @@ public final class FormerKeysClaim {
 	 */
 	public static LeaseRequest addTo(LeaseRequest request, List<String> formerKeys) {
 		return formerKeys.isEmpty() ? request
-				: new LeaseRequest(request.key(), FormerKeysTokens.naming(request.owner(), formerKeys), request.ttl(),
-						request.waited(), new FormerKeysClaim(formerKeys));
+				: new LeaseRequest(request.key(), FormerKeyOwnerIds.naming(request.owner(), formerKeys), request.ttl(),
+						request.waited(), new CompanionKeysClaim(formerKeys));
 	}
 
 	List<String> keys() {
@@ -162,7 +162,7 @@ public final class FormerKeysClaim {
 	synchronized List<LeaseRequest> requests(LeaseRequest request) {
 		List<LeaseRequest> requests = new ArrayList<>(this.keys.size());
 		for (int i = 0; i < this.keys.size(); i++) {
-			String owner = FormerKeysTokens.forFormerKey(request.owner(), this.round, i);
+			String owner = FormerKeyOwnerIds.forFormerKey(request.owner(), this.round, i);
 			requests.add(new LeaseRequest(this.keys.get(i), owner, request.ttl(), request.waited()));
 		}
 		return requests;

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
  * token on a former key adds {@code +<round>.<index>}, as a store may take one token for
  * one lock. The mark of a shared lock stays at the end.
  */
-final class FormerKeysTokens {
+final class FormerKeyOwnerIds {
 
 	/**
 	 * A longer token would not fit into a {@link NoteText#field field of a note}.
@@ -24,7 +24,7 @@ final class FormerKeysTokens {
 
 	private static final Pattern TOKEN = Pattern.compile("([^#]*#\\d+=([\\w,-]*))(\\+\\d+\\.\\d+)?(~\\d*)?");
 
-	private FormerKeysTokens() {
+	private FormerKeyOwnerIds() {
 	}
 
 	/**

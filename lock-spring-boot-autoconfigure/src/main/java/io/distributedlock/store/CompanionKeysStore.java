@@ -17,18 +17,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * Shows the engine one lock where the store has several keys: the current one, and those
  * under which earlier versions hold the same lock. Requests without a
- * {@link FormerKeysClaim} go to the store unchanged. A store may throw its exceptions,
+ * {@link CompanionKeysClaim} go to the store unchanged. A store may throw its exceptions,
  * but the engine gets them as failed stages.
  * <p>
  * {@link #inspect} and {@link #forceRelease} get only the current key. The former keys
- * come from the {@link FormerKeysTokens token of the holder}, or, as earlier versions
+ * come from the {@link FormerKeyOwnerIds token of the holder}, or, as earlier versions
  * name none, from the requests that this instance has lately found busy.
  *
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-public final class FormerKeysStore implements LockStore {
+public final class CompanionKeysStore implements LockStore {
 
 	private static final int MAX_REMEMBERED = 256;
 
@@ -47,14 +47,14 @@ public final class FormerKeysStore implements LockStore {
 	 * Create a store.
 	 * @param store the store of the keys
 	 */
-	public FormerKeysStore(LockStore store) {
+	public CompanionKeysStore(LockStore store) {
 		this.store = store;
 	}
 
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
 		try {
-			FormerKeysClaim claim = request.formerKeys();
+			CompanionKeysClaim claim = request.companionKeys();
 			if (claim == null) {
 				return this.store.acquire(request, enqueue);
 			}
@@ -83,18 +83,18 @@ public final class FormerKeysStore implements LockStore {
 	}
 
 	private CompletionStage<List<AcquireReply>> recheckAll(List<LeaseRequest> requests) {
-		List<LeaseRequest> plain = requests.stream().filter((request) -> request.formerKeys() == null).toList();
+		List<LeaseRequest> plain = requests.stream().filter((request) -> request.companionKeys() == null).toList();
 		if (plain.size() == requests.size()) {
 			return this.store.recheck(requests);
 		}
 		CompletionStage<List<AcquireReply>> ofPlain = plain.isEmpty() ? CompletableFuture.completedFuture(List.of())
 				: this.store.recheck(plain);
-		List<LeaseRequest> others = requests.stream().filter((request) -> request.formerKeys() != null).toList();
+		List<LeaseRequest> others = requests.stream().filter((request) -> request.companionKeys() != null).toList();
 		return ofPlain.thenCombine(LockStore.super.recheck(others), (plainReplies, otherReplies) -> {
 			Iterator<AcquireReply> nextPlain = plainReplies.iterator();
 			Iterator<AcquireReply> nextOther = otherReplies.iterator();
 			return requests.stream()
-				.map((request) -> ((request.formerKeys() != null) ? nextOther : nextPlain).next())
+				.map((request) -> ((request.companionKeys() != null) ? nextOther : nextPlain).next())
 				.toList();
 		});
 	}
@@ -110,19 +110,19 @@ public final class FormerKeysStore implements LockStore {
 	}
 
 	private CompletionStage<List<RenewReply>> renewAll(List<LeaseRequest> requests) {
-		if (requests.stream().allMatch((request) -> request.formerKeys() == null)) {
+		if (requests.stream().allMatch((request) -> request.companionKeys() == null)) {
 			return this.store.renew(requests);
 		}
 		List<LeaseRequest> all = new ArrayList<>();
 		for (LeaseRequest request : requests) {
-			FormerKeysClaim claim = request.formerKeys();
+			CompanionKeysClaim claim = request.companionKeys();
 			all.addAll((claim != null) ? keys(request, claim).renewals() : List.of(request));
 		}
 		return this.store.renew(all).thenApply((replies) -> {
 			List<RenewReply> combined = new ArrayList<>(requests.size());
 			int from = 0;
 			for (LeaseRequest request : requests) {
-				FormerKeysClaim claim = request.formerKeys();
+				CompanionKeysClaim claim = request.companionKeys();
 				int to = from + ((claim != null) ? claim.size() : 1);
 				combined
 					.add((claim != null) ? keys(request, claim).renewed(replies.subList(from, to)) : replies.get(from));
@@ -139,7 +139,7 @@ public final class FormerKeysStore implements LockStore {
 			return CompletableFuture.completedStage(true);
 		}
 		try {
-			FormerKeysClaim claim = request.formerKeys();
+			CompanionKeysClaim claim = request.companionKeys();
 			return (claim != null) ? keys(request, claim).release() : this.store.release(request);
 		}
 		catch (RuntimeException ex) {
@@ -150,7 +150,7 @@ public final class FormerKeysStore implements LockStore {
 	@Override
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
 		try {
-			FormerKeysClaim claim = request.formerKeys();
+			CompanionKeysClaim claim = request.companionKeys();
 			return (claim != null) ? keys(request, claim).keep() : this.store.keep(request);
 		}
 		catch (RuntimeException ex) {
@@ -158,7 +158,7 @@ public final class FormerKeysStore implements LockStore {
 		}
 	}
 
-	private KeyGroup keys(LeaseRequest request, FormerKeysClaim claim) {
+	private KeyGroup keys(LeaseRequest request, CompanionKeysClaim claim) {
 		TokenUse use = claim.tokenUse();
 		return (use != null) ? use.keys(this.store, request) : new FormerKeysRequest(this.store, request, claim);
 	}
@@ -169,7 +169,7 @@ public final class FormerKeysStore implements LockStore {
 	 */
 	@Override
 	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
-		FormerKeysClaim claim = request.formerKeys();
+		CompanionKeysClaim claim = request.companionKeys();
 		return (claim != null) ? new FormerKeysRequest(this.store, request, claim).transfer(successor)
 				: this.store.transfer(request, successor);
 	}
@@ -230,7 +230,7 @@ public final class FormerKeysStore implements LockStore {
 	 * key is released under its token, which spares the next holder.
 	 */
 	private CompletionStage<?> free(LockState former) {
-		if (!holders(former).allMatch(FormerKeysTokens::hasFormerKeys)) {
+		if (!holders(former).allMatch(FormerKeyOwnerIds::hasFormerKeys)) {
 			return this.store.forceRelease(former.key());
 		}
 		return CompletableFuture.allOf(
@@ -247,7 +247,7 @@ public final class FormerKeysStore implements LockStore {
 	private void checkOwnHolders(LockState before) {
 		StoreListener own = this.listener;
 		if (own != null) {
-			holders(before).filter(FormerKeysTokens::hasFormerKeys).forEach(own::revoked);
+			holders(before).filter(FormerKeyOwnerIds::hasFormerKeys).forEach(own::revoked);
 		}
 	}
 
@@ -255,7 +255,7 @@ public final class FormerKeysStore implements LockStore {
 	 * Return the states of the former keys that are held.
 	 */
 	private CompletionStage<List<LockState>> inspectFormer(String key, LockState current) {
-		Stream<String> named = holders(current).flatMap((holder) -> FormerKeysTokens.namedBy(holder).stream());
+		Stream<String> named = holders(current).flatMap((holder) -> FormerKeyOwnerIds.namedBy(holder).stream());
 		List<CompletableFuture<LockState>> states = Stream.concat(named, remembered(key).stream())
 			.distinct()
 			.map((former) -> this.store.inspect(former).toCompletableFuture())
@@ -289,7 +289,7 @@ public final class FormerKeysStore implements LockStore {
 	 */
 	private static long fencingToken(LockState current, List<LockState> heldFormers) {
 		return heldFormers.stream()
-			.filter((former) -> holders(former).map(FormerKeysTokens::ownerOf)
+			.filter((former) -> holders(former).map(FormerKeyOwnerIds::ownerOf)
 				.anyMatch((owner) -> owner.equals(current.holder())))
 			.reduce(current, (earlier, later) -> later)
 			.fencingToken();
@@ -374,12 +374,12 @@ public final class FormerKeysStore implements LockStore {
 
 		@Override
 		public void hinted(String owner) {
-			this.engine.hinted(FormerKeysTokens.ownerOf(owner));
+			this.engine.hinted(FormerKeyOwnerIds.ownerOf(owner));
 		}
 
 		@Override
 		public void revoked(String owner) {
-			this.engine.revoked(FormerKeysTokens.ownerOf(owner));
+			this.engine.revoked(FormerKeyOwnerIds.ownerOf(owner));
 		}
 
 		@Override
