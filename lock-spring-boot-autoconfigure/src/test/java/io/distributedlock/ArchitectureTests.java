@@ -128,8 +128,8 @@ class ArchitectureTests {
 
 	@ArchTest
 	static void eachPartOfTheEngineUsesOnlyThoseAfterIt(JavaClasses classes) {
-		List<String> parts = List.of("LockTemplate", "LockEngine", "Waits", "Leases", "LeaseWatch", "LocalQueues",
-				"Contenders");
+		List<String> parts = List.of("LockTemplate", "LockEngine", "WaitManager", "LeaseManager", "LeaseWatch", "QueueRegistry",
+				"ContenderManager");
 		for (int i = 1; i < parts.size(); i++) {
 			noClasses().that()
 				.haveSimpleName(parts.get(i))

@@ -52,7 +52,7 @@ class LogMessagesTests {
 	 */
 	private static final Map<String, List<String>> RELAYED = Map.ofEntries(Map.entry("EventThread", List.of()),
 			Map.entry("LockedMethods", List.of("Invalid %s on %s")),
-			Map.entry("LockListeners", List.of(" has failed, which has no effect on locks")),
+			Map.entry("ListenerNotifier", List.of(" has failed, which has no effect on locks")),
 			Map.entry("LockStartLog", List.of()),
 			Map.entry("Node", List.of("%s may remove locks when its memory is full")),
 			Map.entry("Warnings", List.of()));

@@ -43,7 +43,7 @@ public final class NestedWaits implements WaitWatcher {
 	/**
 	 * Most waits are shorter, and cost nothing.
 	 */
-	private static final long MOMENT = Duration.ofMillis(100).toNanos();
+	private static final long FIRST_CHECK_DELAY = Duration.ofMillis(100).toNanos();
 
 	private static final Pattern LIBRARY = Pattern.compile(
 			"java\\..*|io\\.distributedlock\\.(((engine|integration|transaction)\\.)?[^.]+|deadlock\\.NestedWaits.*)");
@@ -84,8 +84,8 @@ public final class NestedWaits implements WaitWatcher {
 			return NEVER;
 		}
 		long waited = this.view.nanoTime() - waiting.startedAt();
-		if (waited < MOMENT) {
-			return MOMENT - waited;
+		if (waited < FIRST_CHECK_DELAY) {
+			return FIRST_CHECK_DELAY - waited;
 		}
 		Blocked blocked = new Blocked(waiting);
 		this.watched.add(waiting);

@@ -16,7 +16,7 @@ import org.springframework.util.Assert;
 
 /**
  * The state of one owner token that contends for a lock in the store: the last question,
- * the last answer, and when to ask again. {@link Contenders} do the asking.
+ * the last answer, and when to ask again. {@link ContenderManager} do the asking.
  */
 final class Contender {
 
@@ -281,7 +281,7 @@ final class Contender {
 		boolean next = isNextLease(busy, ends);
 		received(new Answer(sentAt, now, busy, null));
 		this.queued = this.queueKey.waits();
-		if (!busy.queued() || !OwnerTokens.isOurs(busy.holder())) {
+		if (!busy.queued() || !OwnerIds.isOurs(busy.holder())) {
 			if (next) {
 				this.delayMillis = MIN_DELAY_MILLIS;
 			}

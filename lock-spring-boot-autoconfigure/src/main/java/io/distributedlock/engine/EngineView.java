@@ -34,7 +34,7 @@ final class EngineView implements LockView {
 
 	private final LockClock clock;
 
-	private final LocalQueues queues;
+	private final QueueRegistry queues;
 
 	private final LeaseWatch watch;
 
@@ -42,7 +42,7 @@ final class EngineView implements LockView {
 
 	private final Refusals refusals;
 
-	EngineView(String instance, LockStore store, LockClock clock, LocalQueues queues, LeaseWatch watch,
+	EngineView(String instance, LockStore store, LockClock clock, QueueRegistry queues, LeaseWatch watch,
 			ThreadLeases threadLeases, Refusals refusals) {
 		this.instance = instance;
 		this.store = store;
@@ -60,7 +60,7 @@ final class EngineView implements LockView {
 
 	@Override
 	public @Nullable LockHolder describe(String owner, @Nullable Duration heldFor) {
-		return OwnerTokens.describe(owner, heldFor);
+		return OwnerIds.describe(owner, heldFor);
 	}
 
 	@Override

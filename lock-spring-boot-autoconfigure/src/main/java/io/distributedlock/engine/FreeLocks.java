@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class FreeLocks {
 
-	private final Waits waits;
+	private final WaitManager waits;
 
 	private final AsyncDeadlines deadlines;
 
@@ -33,7 +33,7 @@ final class FreeLocks {
 
 	private final long responseTimeout;
 
-	FreeLocks(Waits waits, AsyncDeadlines deadlines, LockClock clock, Executor completions, Duration responseTimeout) {
+	FreeLocks(WaitManager waits, AsyncDeadlines deadlines, LockClock clock, Executor completions, Duration responseTimeout) {
 		this.waits = waits;
 		this.deadlines = deadlines;
 		this.clock = clock;

@@ -15,7 +15,7 @@ import io.distributedlock.watch.Holding;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a lease. {@link Leases} extend and release it, and the {@link LeaseWatch}
+ * The state of a lease. {@link LeaseManager} extend and release it, and the {@link LeaseWatch}
  * renews it.
  * <p>
  * A thread that acquires the same lock again gets another entry into the lease. The lease
@@ -154,7 +154,7 @@ final class HeldLease implements LockHold, Holding {
 	private volatile long nextRenewal;
 
 	/**
-	 * End of the time set by {@link Leases#keepFor}. The store keeps the lock until then,
+	 * End of the time set by {@link LeaseManager#keepFor}. The store keeps the lock until then,
 	 * even if it is released earlier.
 	 */
 	private volatile long keptUntil;

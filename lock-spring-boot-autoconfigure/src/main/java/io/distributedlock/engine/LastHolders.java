@@ -30,13 +30,13 @@ final class LastHolders {
 	private static final Set<String> IDLE = Set.of("java.util.concurrent.ThreadPoolExecutor.getTask",
 			"java.util.concurrent.ForkJoinPool.awaitWork");
 
-	private final LocalQueues queues;
+	private final QueueRegistry queues;
 
 	private final LeaseWatch watch;
 
-	private final Waits waits;
+	private final WaitManager waits;
 
-	LastHolders(LocalQueues queues, LeaseWatch watch, Waits waits) {
+	LastHolders(QueueRegistry queues, LeaseWatch watch, WaitManager waits) {
 		this.queues = queues;
 		this.watch = watch;
 		this.waits = waits;

@@ -74,13 +74,13 @@ final class LeaseWatch {
 
 	private final BackgroundReleases releases;
 
-	private final LocalQueues queues;
+	private final QueueRegistry queues;
 
-	private final Contenders contenders;
+	private final ContenderManager contenders;
 
 	private final LockClock clock;
 
-	private final LockListeners listeners;
+	private final ListenerNotifier listeners;
 
 	private final StoreHealth health;
 
@@ -104,8 +104,8 @@ final class LeaseWatch {
 	 * @param queues the queues with all leases that are held
 	 * @param longHold how long a lock may be held without a warning, or null for no limit
 	 */
-	LeaseWatch(LockStore store, BackgroundReleases releases, LocalQueues queues, Contenders contenders, LockTimer timer,
-			LockClock clock, LockListeners listeners, StoreHealth health, Warnings warnings,
+	LeaseWatch(LockStore store, BackgroundReleases releases, QueueRegistry queues, ContenderManager contenders, LockTimer timer,
+			LockClock clock, ListenerNotifier listeners, StoreHealth health, Warnings warnings,
 			@Nullable Duration longHold) {
 		this.store = store;
 		this.releases = releases;

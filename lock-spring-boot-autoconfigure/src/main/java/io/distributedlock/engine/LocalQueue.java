@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * the lock, as that thread may pass its lease on.
  * <p>
  * The waiters form a linked list, so the queue needs no memory for them. Not thread-safe:
- * {@link LocalQueues} let in one thread at a time.
+ * {@link QueueRegistry} let in one thread at a time.
  */
 final class LocalQueue {
 
@@ -91,7 +91,7 @@ final class LocalQueue {
 	void add(Waiter waiter) {
 		Waiter previous = this.last;
 		if (!isUnused()) {
-			waiter.markCompany();
+			waiter.markOtherWaiters();
 		}
 		waiter.link(previous, null);
 		this.last = waiter;
@@ -104,7 +104,7 @@ final class LocalQueue {
 		}
 		else {
 			previous.link(previous.previous(), waiter);
-			previous.markCompany();
+			previous.markOtherWaiters();
 		}
 	}
 

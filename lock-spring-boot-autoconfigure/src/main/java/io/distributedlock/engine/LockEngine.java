@@ -46,7 +46,7 @@ final class LockEngine implements StoreListener {
 
 	private final LockClock clock;
 
-	private final OwnerTokens ownerTokens;
+	private final OwnerIds ownerIds;
 
 	private final LockTimer timer = new LockTimer("distributed-lock-timer");
 
@@ -58,15 +58,15 @@ final class LockEngine implements StoreListener {
 
 	private final BackgroundReleases backgroundReleases;
 
-	private final Contenders contenders;
+	private final ContenderManager contenders;
 
-	private final LocalQueues queues;
+	private final QueueRegistry queues;
 
 	private final LeaseWatch watch;
 
-	private final Leases leases;
+	private final LeaseManager leases;
 
-	private final Waits waits;
+	private final WaitManager waits;
 
 	private final Watchers watchers = new Watchers();
 
@@ -80,7 +80,7 @@ final class LockEngine implements StoreListener {
 
 	private final FreeLocks freeLocks;
 
-	private final LockTokens tokens;
+	private final LockTokenManager tokens;
 
 	/**
 	 * Create an engine.
@@ -95,21 +95,21 @@ final class LockEngine implements StoreListener {
 		this.store = store;
 		this.settings = settings;
 		this.clock = clock;
-		this.ownerTokens = new OwnerTokens(settings.application());
+		this.ownerIds = new OwnerIds(settings.application());
 		this.deadlines = new AsyncDeadlines(this.timer, this.clock);
-		LockListeners all = new LockListeners(listeners, this.clock, this.warnings);
+		ListenerNotifier all = new ListenerNotifier(listeners, this.clock, this.warnings);
 		this.health = new StoreHealth(this.timer, this.clock, all, this::probe, settings.responseTimeout().toNanos());
 		this.backgroundReleases = new BackgroundReleases(store, this.timer, this.clock, this.health, this.warnings,
 				settings.responseTimeout());
-		this.contenders = new Contenders(store, this.backgroundReleases, this.timer, clock, this.ownerTokens,
+		this.contenders = new ContenderManager(store, this.backgroundReleases, this.timer, clock, this.ownerIds,
 				this.health, this::waits);
-		this.queues = new LocalQueues(this.contenders, clock, settings.localHandovers(), this.watchers);
+		this.queues = new QueueRegistry(this.contenders, clock, settings.localHandovers(), this.watchers);
 		this.watch = new LeaseWatch(store, this.backgroundReleases, this.queues, this.contenders, this.timer, clock,
 				all, this.health, this.warnings, settings.warnHeldLongerThan());
-		this.leases = new Leases(store, settings, this.timer, clock, this.queues, this.watch, this.backgroundReleases,
+		this.leases = new LeaseManager(store, settings, this.timer, clock, this.queues, this.watch, this.backgroundReleases,
 				threadLeases, transactionHooks, pendingWrites, this.deadlines, completions, all, this.health,
 				this.warnings, (entry, ttl, label) -> tokens().create(entry, ttl, label));
-		LockView view = new EngineView(this.ownerTokens.instance(), store, clock, this.queues, this.watch, threadLeases,
+		LockView view = new EngineView(this.ownerIds.instance(), store, clock, this.queues, this.watch, threadLeases,
 				new Refusals(settings, clock, this.queues, this.health));
 		this.view = view;
 		CallerNotes notes = new CallerNotes(view, store.notes(), this.timer);
@@ -123,9 +123,9 @@ final class LockEngine implements StoreListener {
 		if (transactionHooks instanceof ThreadConnections connections) {
 			this.watchers.add(new PoolStalls(view, connections, this.warnings));
 		}
-		this.waits = new Waits(settings, clock, this.queues, this.contenders, this.leases, this.watch, this.watchers,
+		this.waits = new WaitManager(settings, clock, this.queues, this.contenders, this.leases, this.watch, this.watchers,
 				this.timer, this.deadlines, all, this.health, this.warnings, completions);
-		this.tokens = new LockTokens(store, settings, clock, this.ownerTokens, threadLeases, transactionHooks,
+		this.tokens = new LockTokenManager(store, settings, clock, this.ownerIds, threadLeases, transactionHooks,
 				this.backgroundReleases, this.watch, this.waits);
 		this.reentrancy = new Reentrancy(threadLeases, this.leases, clock);
 		this.lastHolders = new LastHolders(this.queues, this.watch, this.waits);
@@ -140,7 +140,7 @@ final class LockEngine implements StoreListener {
 	 * Return the name of this instance, with which its owner tokens begin.
 	 */
 	String instance() {
-		return this.ownerTokens.instance();
+		return this.ownerIds.instance();
 	}
 
 	@Override
@@ -185,7 +185,7 @@ final class LockEngine implements StoreListener {
 	 * @return a stage that fails if they cannot
 	 */
 	CompletionStage<Void> probe() {
-		LeaseRequest request = new LeaseRequest("distributed-lock-probe:" + instance(), this.ownerTokens.next(),
+		LeaseRequest request = new LeaseRequest("distributed-lock-probe:" + instance(), this.ownerIds.next(),
 				this.settings.ttl());
 		return this.store.acquire(request, false)
 			.thenCompose((reply) -> this.store.release(request))
@@ -237,7 +237,7 @@ final class LockEngine implements StoreListener {
 		return this.watch;
 	}
 
-	Leases leases() {
+	LeaseManager leases() {
 		return this.leases;
 	}
 
@@ -245,7 +245,7 @@ final class LockEngine implements StoreListener {
 		return this.freeLocks;
 	}
 
-	LockTokens tokens() {
+	LockTokenManager tokens() {
 		return this.tokens;
 	}
 
@@ -271,7 +271,7 @@ final class LockEngine implements StoreListener {
 				holder.heldForAt(this.clock.nanoTime()), waiter.refusal() == null) : null;
 	}
 
-	Waits waits() {
+	WaitManager waits() {
 		return this.waits;
 	}
 

@@ -405,7 +405,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 */
 	@InternalApi
 	public boolean isOfAnotherApplication(LockHolder holder) {
-		return !OwnerTokens.readable(this.settings.application()).equals(holder.application());
+		return !OwnerIds.readable(this.settings.application()).equals(holder.application());
 	}
 
 	/**
@@ -417,7 +417,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 * secret of another program
 	 */
 	public static @Nullable LockHolder describe(String owner, @Nullable Duration heldFor) {
-		return OwnerTokens.describe(owner, heldFor);
+		return OwnerIds.describe(owner, heldFor);
 	}
 
 	/**

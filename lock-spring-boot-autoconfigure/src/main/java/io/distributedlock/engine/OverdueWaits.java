@@ -38,13 +38,13 @@ final class OverdueWaits {
 
 	private final LockClock clock;
 
-	private final LocalQueues queues;
+	private final QueueRegistry queues;
 
-	private final Contenders contenders;
+	private final ContenderManager contenders;
 
 	private final StoreHealth health;
 
-	OverdueWaits(LockSettings settings, LockClock clock, LocalQueues queues, Contenders contenders,
+	OverdueWaits(LockSettings settings, LockClock clock, QueueRegistry queues, ContenderManager contenders,
 			StoreHealth health) {
 		this.settings = settings;
 		this.clock = clock;

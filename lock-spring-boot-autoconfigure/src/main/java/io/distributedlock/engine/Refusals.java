@@ -33,11 +33,11 @@ final class Refusals {
 
 	private final LockClock clock;
 
-	private final LocalQueues queues;
+	private final QueueRegistry queues;
 
 	private final StoreHealth health;
 
-	Refusals(LockSettings settings, LockClock clock, LocalQueues queues, StoreHealth health) {
+	Refusals(LockSettings settings, LockClock clock, QueueRegistry queues, StoreHealth health) {
 		this.defaultLimit = settings.maxWaiters();
 		this.clock = clock;
 		this.queues = queues;

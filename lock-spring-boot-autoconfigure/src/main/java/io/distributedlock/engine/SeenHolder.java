@@ -20,7 +20,7 @@ record SeenHolder(String owner, @Nullable Duration heldFor, long seenAt) {
 	 * library, as it may be a secret of another program.
 	 */
 	@Nullable LockHolder describe(long now) {
-		return OwnerTokens.describe(this.owner, heldForAt(now));
+		return OwnerIds.describe(this.owner, heldForAt(now));
 	}
 
 	@Nullable Duration heldForAt(long now) {

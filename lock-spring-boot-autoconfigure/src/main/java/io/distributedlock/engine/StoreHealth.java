@@ -31,7 +31,7 @@ final class StoreHealth {
 
 	private final LockClock clock;
 
-	private final LockListeners listeners;
+	private final ListenerNotifier listeners;
 
 	private final Supplier<CompletionStage<Void>> trial;
 
@@ -44,7 +44,7 @@ final class StoreHealth {
 	 * @param trial acquires and releases a lock. The stage fails if that is impossible
 	 * @param responseTimeout how long the store has for an answer, in nanoseconds
 	 */
-	StoreHealth(LockTimer timer, LockClock clock, LockListeners listeners, Supplier<CompletionStage<Void>> trial,
+	StoreHealth(LockTimer timer, LockClock clock, ListenerNotifier listeners, Supplier<CompletionStage<Void>> trial,
 			long responseTimeout) {
 		this.timer = timer;
 		this.clock = clock;

@@ -70,7 +70,7 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 
 	private boolean tentative;
 
-	private boolean company;
+	private boolean otherWaiters;
 
 	private volatile @Nullable SeenHolder holder;
 
@@ -119,12 +119,12 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	/**
 	 * Return whether this shared its queue with other waiters or a holder.
 	 */
-	boolean hasCompany() {
-		return this.company;
+	boolean hasOtherWaiters() {
+		return this.otherWaiters;
 	}
 
-	void markCompany() {
-		this.company = true;
+	void markOtherWaiters() {
+		this.otherWaiters = true;
 	}
 
 	QueueKey queueKey() {

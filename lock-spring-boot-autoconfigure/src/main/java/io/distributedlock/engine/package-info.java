@@ -6,11 +6,11 @@
  * {@code EngineLifecycle} creates a {@code LockEngine} for each run from start to stop,
  * and the engine connects five parts. Each part uses only those after it:
  * <ol>
- * <li>{@code Waits}: how callers wait, and how a wait ends.
- * <li>{@code Leases}: what holders do, up to the release.
+ * <li>{@code WaitManager}: how callers wait, and how a wait ends.
+ * <li>{@code LeaseManager}: what holders do, up to the release.
  * <li>{@code LeaseWatch}: how leases are renewed and lost.
- * <li>{@code LocalQueues}: the waiters and holders of each lock in this JVM.
- * <li>{@code Contenders}: how the store is asked for a lock.
+ * <li>{@code QueueRegistry}: the waiters and holders of each lock in this JVM.
+ * <li>{@code ContenderManager}: how the store is asked for a lock.
  * </ol>
  * <p>
  * <b>A plain call</b> passes through them like this:
@@ -18,11 +18,11 @@
  * <li>{@code BlockingAcquisitions} asks {@code Reentrancy} whether the thread already has
  * the lock among its {@code ThreadLeases}. A caller that does not block skips this step,
  * and gets a {@code WaitingFuture}.
- * <li>{@code Waits} puts a {@code Waiter} into the {@code LocalQueue} of the lock. The
+ * <li>{@code WaitManager} puts a {@code Waiter} into the {@code LocalQueue} of the lock. The
  * first waiter gets a {@code Contender}, which requests the lock for the whole queue.
  * <li>The grant of the store becomes a {@code HeldLease}. The caller uses it through a
  * {@code LeaseHandle}, and {@code LeaseWatch} renews it on the timer.
- * <li>On the release, {@code Leases} passes the lease on to the next waiter, or returns
+ * <li>On the release, {@code LeaseManager} passes the lease on to the next waiter, or returns
  * the lock to the store.
  * </ol>
  * <p>
@@ -31,7 +31,7 @@
  * <li>{@code OverdueWaits} ends a wait whose time is over. {@code Refusals} and
  * {@code HeapLimits} turn callers away when too many wait.
  * <li>{@code FreeLocks} requests many locks in one round trip.
- * <li>{@code LockTokens} turns a lease into a lock token, and each use of it into a
+ * <li>{@code LockTokenManager} turns a lease into a lock token, and each use of it into a
  * lease.
  * <li>When the store is slow or down, a {@code Backlog} holds requests back,
  * {@code BackgroundReleases} repeats releases, and {@code StoreHealth} tells an outage

@@ -147,7 +147,7 @@ class CleanUpTests {
 	@Test
 	void leaseIsNotListedWhileItIsBeingReleased() {
 		this.template.acquireAsync(SPEC).join();
-		LocalQueues queues = (LocalQueues) ReflectionTestUtils.getField(engine(), "queues");
+		QueueRegistry queues = (QueueRegistry) ReflectionTestUtils.getField(engine(), "queues");
 		HeldLease lease = queues.leases().get(0);
 		lease.markReleased();
 		List<HeldLease> listed = queues.leases();
@@ -289,7 +289,7 @@ class CleanUpTests {
 
 	@Test
 	void grantIsReleasedIfItsWaiterWithdraws() {
-		Waits waits = engine().waits();
+		WaitManager waits = engine().waits();
 		Waiter waiter = waits.request(SPEC, null);
 		assertThat(this.store.holder("k")).isNotNull();
 		waits.withdraw(waiter);

@@ -851,7 +851,7 @@ class LockTemplateTests {
 	}
 
 	@Test
-	void everyAcquisitionHasItsOwnOwnerToken() {
+	void everyAcquisitionHasItsOwnOwnerId() {
 		Set<String> owners = new HashSet<>();
 		for (int i = 0; i < 1000; i++) {
 			LockLease lease = this.template.acquire(this.spec);

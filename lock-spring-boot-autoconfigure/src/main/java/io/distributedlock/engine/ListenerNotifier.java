@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * Calls all listeners, and logs their exceptions. Without listeners, nothing is measured.
  * Of an auxiliary lock, listeners learn only that it was not acquired.
  */
-final class LockListeners {
+final class ListenerNotifier {
 
-	private static final Log logger = LogFactory.getLog(LockListeners.class);
+	private static final Log logger = LogFactory.getLog(ListenerNotifier.class);
 
 	private final LockListener[] listeners;
 
@@ -28,7 +28,7 @@ final class LockListeners {
 
 	private final Warnings warnings;
 
-	LockListeners(List<LockListener> listeners, LockClock clock, Warnings warnings) {
+	ListenerNotifier(List<LockListener> listeners, LockClock clock, Warnings warnings) {
 		this.warnings = warnings;
 		this.listeners = listeners.stream().filter(this::isActive).toArray(LockListener[]::new);
 		this.clock = clock;

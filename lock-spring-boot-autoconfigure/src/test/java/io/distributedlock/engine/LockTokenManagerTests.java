@@ -52,10 +52,10 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.never;
 
 /**
- * Tests for the refusals and failures of {@link LockTokens}. A contract has the rest.
+ * Tests for the refusals and failures of {@link LockTokenManager}. A contract has the rest.
  */
 @ExtendWith(OutputCaptureExtension.class)
-class LockTokensTests {
+class LockTokenManagerTests {
 
 	private static final Duration LONG = Duration.ofMinutes(10);
 
@@ -73,12 +73,12 @@ class LockTokensTests {
 
 				@Override
 				public void acquired(LockAttempt attempt, LockHold hold, Duration waited) {
-					LockTokensTests.this.holds.incrementAndGet();
+					LockTokenManagerTests.this.holds.incrementAndGet();
 				}
 
 				@Override
 				public void released(LockHold hold, ReleaseOutcome outcome, Duration held) {
-					LockTokensTests.this.holds.decrementAndGet();
+					LockTokenManagerTests.this.holds.decrementAndGet();
 				}
 
 			}));

@@ -32,7 +32,7 @@ import static org.mockito.Mockito.spy;
  * store has answered.
  */
 @Timeout(30)
-class ContendersTests {
+class ContenderManagerTests {
 
 	private final ControlledStore store = new ControlledStore();
 
@@ -40,14 +40,14 @@ class ContendersTests {
 
 	private final Warnings warnings = new Warnings(this.timer);
 
-	private final LockListeners listeners = new LockListeners(List.of(), new LockClock(), this.warnings);
+	private final ListenerNotifier listeners = new ListenerNotifier(List.of(), new LockClock(), this.warnings);
 
 	private final StoreHealth health = new StoreHealth(this.timer, new LockClock(), this.listeners,
 			() -> CompletableFuture.completedStage(null), 1_000_000_000L);
 
-	private final Contenders contenders = new Contenders(this.store,
+	private final ContenderManager contenders = new ContenderManager(this.store,
 			new BackgroundReleases(this.store, this.timer, new LockClock(), this.health, this.warnings, Duration.ZERO),
-			this.timer, new LockClock(), new OwnerTokens("test"), this.health, IgnoringListener::new);
+			this.timer, new LockClock(), new OwnerIds("test"), this.health, IgnoringListener::new);
 
 	private final QueueKey queueKey = QueueKey.of(LockSpec.of("k"), LockSettings.defaults());
 
@@ -167,7 +167,7 @@ class ContendersTests {
 		assertThat(this.store.acquisitions).as("questions of a closed contender").hasSize(asked);
 	}
 
-	private static final class IgnoringListener implements Contenders.Listener {
+	private static final class IgnoringListener implements ContenderManager.Listener {
 
 		@Override
 		public boolean granted(Contender contender) {

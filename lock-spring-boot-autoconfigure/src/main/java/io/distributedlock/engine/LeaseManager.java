@@ -41,9 +41,9 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * Renewal and loss are up to the {@link LeaseWatch}.
  */
-final class Leases {
+final class LeaseManager {
 
-	private static final Log logger = LogFactory.getLog(Leases.class);
+	private static final Log logger = LogFactory.getLog(LeaseManager.class);
 
 	private static final CompletableFuture<Boolean> NOT_ASKED = CompletableFuture.completedFuture(true);
 
@@ -53,7 +53,7 @@ final class Leases {
 
 	private final LockClock clock;
 
-	private final LocalQueues queues;
+	private final QueueRegistry queues;
 
 	private final LeaseWatch watch;
 
@@ -69,7 +69,7 @@ final class Leases {
 
 	private final Executor completions;
 
-	private final LockListeners listeners;
+	private final ListenerNotifier listeners;
 
 	private final StoreHealth health;
 
@@ -93,10 +93,10 @@ final class Leases {
 	 * @param transactionHooks the link to the transaction of each thread
 	 * @param completions runs the dependent stages of releases that did not block
 	 */
-	Leases(LockStore store, LockSettings settings, LockTimer timer, LockClock clock, LocalQueues queues,
+	LeaseManager(LockStore store, LockSettings settings, LockTimer timer, LockClock clock, QueueRegistry queues,
 			LeaseWatch watch, BackgroundReleases backgroundReleases, ThreadLeases threadLeases,
 			TransactionHooks transactionHooks, PendingWrites pendingWrites, AsyncDeadlines deadlines,
-			Executor completions, LockListeners listeners, StoreHealth health, Warnings warnings,
+			Executor completions, ListenerNotifier listeners, StoreHealth health, Warnings warnings,
 			TokenMaker tokenMaker) {
 		this.tokenMaker = tokenMaker;
 		this.store = store;

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * {@link LocalQueue}, whose {@link Contender} asks the store. The wait ends when:
  * <ul>
  * <li>the store has {@link #granted} the lock, or another thread of this JVM passes its
- * lease on in {@link Leases};
+ * lease on in {@link LeaseManager};
  * <li>the wait time is over, which is the {@code waitTime} of the lock or else
  * {@code distributed-lock.wait-time}, 5 seconds by default. {@link OverdueWaits} decide
  * how it ends;
@@ -45,14 +45,14 @@ import org.jspecify.annotations.Nullable;
  * Several of these may happen at once. The first thread to {@link Waiter#claim claim} the
  * waiter decides.
  */
-final class Waits implements Contenders.Listener {
+final class WaitManager implements ContenderManager.Listener {
 
-	private static final Log logger = LogFactory.getLog(Waits.class);
+	private static final Log logger = LogFactory.getLog(WaitManager.class);
 
 	/**
 	 * How long the store may take to grant a lock before the watchers meet its caller.
 	 */
-	private static final long MOMENT = Duration.ofMillis(20).toNanos();
+	private static final long WATCH_DELAY = Duration.ofMillis(20).toNanos();
 
 	private static final long SWEEP_DELAY = WaitWatcher.SWEEP_DELAY.toNanos();
 
@@ -62,15 +62,15 @@ final class Waits implements Contenders.Listener {
 
 	private final LockClock clock;
 
-	private final LocalQueues queues;
+	private final QueueRegistry queues;
 
-	private final Contenders contenders;
+	private final ContenderManager contenders;
 
 	private final OverdueWaits overdue;
 
-	private final Refusals surplus;
+	private final Refusals refusals;
 
-	private final Leases leases;
+	private final LeaseManager leases;
 
 	private final LeaseWatch watch;
 
@@ -80,7 +80,7 @@ final class Waits implements Contenders.Listener {
 
 	private final AsyncDeadlines deadlines;
 
-	private final LockListeners listeners;
+	private final ListenerNotifier listeners;
 
 	private final Warnings warnings;
 
@@ -90,19 +90,19 @@ final class Waits implements Contenders.Listener {
 	 * Completes the waits that end without the lock. Under overload, a grant would queue
 	 * behind thousands of them while its lock stands idle.
 	 */
-	private final Executor refusals = CompletionThreads.create();
+	private final Executor failureExecutor = CompletionThreads.create();
 
 	private final AtomicInteger ownQueues = new AtomicInteger();
 
-	Waits(LockSettings settings, LockClock clock, LocalQueues queues, Contenders contenders, Leases leases,
-			LeaseWatch watch, Watchers watchers, LockTimer timer, AsyncDeadlines deadlines, LockListeners listeners,
+	WaitManager(LockSettings settings, LockClock clock, QueueRegistry queues, ContenderManager contenders, LeaseManager leases,
+			LeaseWatch watch, Watchers watchers, LockTimer timer, AsyncDeadlines deadlines, ListenerNotifier listeners,
 			StoreHealth health, Warnings warnings, Executor completions) {
 		this.settings = settings;
 		this.clock = clock;
 		this.queues = queues;
 		this.contenders = contenders;
 		this.overdue = new OverdueWaits(settings, clock, queues, contenders, health);
-		this.surplus = new Refusals(settings, clock, queues, health);
+		this.refusals = new Refusals(settings, clock, queues, health);
 		this.leases = leases;
 		this.watch = watch;
 		this.watchers = watchers;
@@ -156,7 +156,7 @@ final class Waits implements Contenders.Listener {
 	}
 
 	private static boolean wasContended(Waiter granted) {
-		return granted.hasCompany() || granted.lease().handOver() != HandOver.NONE;
+		return granted.hasOtherWaiters() || granted.lease().handOver() != HandOver.NONE;
 	}
 
 	private @Nullable LeaseHandle awaitOnce(Waiter waiter) {
@@ -178,7 +178,7 @@ final class Waits implements Contenders.Listener {
 		}
 		boolean watched = queueUp(waiter);
 		try {
-			long untilLook = (watched && !waiter.isClaimed()) ? this.watchers.look(waiter) : MOMENT;
+			long untilLook = (watched && !waiter.isClaimed()) ? this.watchers.look(waiter) : WATCH_DELAY;
 			while (!waiter.isClaimed()) {
 				long untilPhaseEnd = waiter.phaseEnd() - this.clock.nanoTime();
 				if (waiter.awaitEnd(Math.min(untilLook, untilPhaseEnd))) {
@@ -220,7 +220,7 @@ final class Waits implements Contenders.Listener {
 		waiter.whenEnded(() -> {
 			cancelPhaseEnd(future);
 			boolean granted = waiter.isDone() && !waiter.isCompletedExceptionally() && waiter.join() != null;
-			(granted ? this.completions : this.refusals).execute(() -> complete(future, waiter));
+			(granted ? this.completions : this.failureExecutor).execute(() -> complete(future, waiter));
 		});
 		if (waiter.isOverdue(this.clock.nanoTime())) {
 			this.overdue.beginNextPhase(waiter);
@@ -331,7 +331,7 @@ final class Waits implements Contenders.Listener {
 			if (!this.queues.add(waiter)) {
 				this.listeners.contended(waiter);
 			}
-			this.surplus.enforceLimit(waiter);
+			this.refusals.enforceLimit(waiter);
 		}
 		this.sweep.by(waiter.startedAt() + SWEEP_DELAY);
 		if (this.queues.isClosed()) {
@@ -418,7 +418,7 @@ final class Waits implements Contenders.Listener {
 		Waiter asking = contender.waiter();
 		if (asking != null && contender.isFoundBusy()) {
 			this.listeners.contended(asking);
-			this.surplus.enforceLimit(asking);
+			this.refusals.enforceLimit(asking);
 		}
 		this.overdue.questionEnded(contender);
 		if (asking != null) {

@@ -39,7 +39,7 @@ import org.springframework.util.Assert;
  * exists only in the store, as a {@link TokenOwner}. Each {@link TokenUse use} is an
  * ordinary lease to the rest of the engine. All methods block.
  */
-final class LockTokens {
+final class LockTokenManager {
 
 	/**
 	 * Ends the owner of a use key that is held for a few round trips only. Other uses
@@ -60,7 +60,7 @@ final class LockTokens {
 
 	private final LockClock clock;
 
-	private final OwnerTokens ownerTokens;
+	private final OwnerIds ownerIds;
 
 	private final ThreadLeases threadLeases;
 
@@ -70,15 +70,15 @@ final class LockTokens {
 
 	private final LeaseWatch watch;
 
-	private final Waits waits;
+	private final WaitManager waits;
 
-	LockTokens(LockStore store, LockSettings settings, LockClock clock, OwnerTokens ownerTokens,
+	LockTokenManager(LockStore store, LockSettings settings, LockClock clock, OwnerIds ownerIds,
 			ThreadLeases threadLeases, TransactionHooks transactionHooks, BackgroundReleases releases, LeaseWatch watch,
-			Waits waits) {
+			WaitManager waits) {
 		this.store = store;
 		this.settings = settings;
 		this.clock = clock;
-		this.ownerTokens = ownerTokens;
+		this.ownerIds = ownerIds;
 		this.threadLeases = threadLeases;
 		this.transactionHooks = transactionHooks;
 		this.releases = releases;
@@ -321,7 +321,7 @@ final class LockTokens {
 	 * @param waitTime how long to wait for a use that is more than an extension
 	 */
 	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose, Duration waitTime) {
-		LeaseRequest request = new LeaseRequest(owner.useKey(), this.ownerTokens.next() + purpose, ttl);
+		LeaseRequest request = new LeaseRequest(owner.useKey(), this.ownerIds.next() + purpose, ttl);
 		long startedAt = this.clock.nanoTime();
 		try {
 			while (true) {
@@ -351,7 +351,7 @@ final class LockTokens {
 
 	private static LockNotAcquiredException inUse(String key, TokenOwner owner, AcquireReply.Busy busy,
 			Duration waited) {
-		LockHolder user = OwnerTokens.describe(busy.holder(), busy.heldFor());
+		LockHolder user = OwnerIds.describe(busy.holder(), busy.heldFor());
 		return LockNotAcquiredException.refused(key, waited, "another call uses its lock token", (user != null)
 				? new LockHolder(user.application(), user.host(), user.pid(), user.since(), owner.label()) : null, null,
 				List.of());

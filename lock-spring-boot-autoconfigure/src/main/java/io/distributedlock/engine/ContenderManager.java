@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * A contender wins only by an answer of the store. A hint that its turn has come may be
  * lost, late or forged, so it is only a reason to ask at once.
  */
-final class Contenders {
+final class ContenderManager {
 
 	/**
 	 * Keeps scripts short, as they delay all other commands.
@@ -63,7 +63,7 @@ final class Contenders {
 
 	private final LockClock clock;
 
-	private final OwnerTokens ownerTokens;
+	private final OwnerIds ownerIds;
 
 	/**
 	 * Supplied late, as the listener itself needs the contenders.
@@ -84,13 +84,13 @@ final class Contenders {
 
 	private final Backlog<Contender> backlog;
 
-	Contenders(LockStore store, BackgroundReleases releases, LockTimer timer, LockClock clock, OwnerTokens ownerTokens,
+	ContenderManager(LockStore store, BackgroundReleases releases, LockTimer timer, LockClock clock, OwnerIds ownerIds,
 			StoreHealth health, Supplier<Listener> listener) {
 		this.store = store;
 		this.releases = releases;
 		this.timer = timer;
 		this.clock = clock;
-		this.ownerTokens = ownerTokens;
+		this.ownerIds = ownerIds;
 		this.health = health;
 		this.listener = listener;
 		this.sweep = new Sweep(timer, clock::nanoTime, this::askDue);
@@ -102,7 +102,7 @@ final class Contenders {
 	 * @param waited how long the waiter that it stands for has waited
 	 */
 	Contender create(QueueKey queueKey, Duration waited) {
-		String owner = LeaseRequest.withPermits(this.ownerTokens.next(), queueKey.permits());
+		String owner = LeaseRequest.withPermits(this.ownerIds.next(), queueKey.permits());
 		return new Contender(queueKey, queueKey.mark() ? LeaseRequest.ofMark(owner) : owner, waited);
 	}
 

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * change. The queues are spread over several maps, so threads with different locks hardly
  * ever block each other.
  */
-final class LocalQueues {
+final class QueueRegistry {
 
 	/**
 	 * How long the threads of this JVM may pass a lease on while other instances may
@@ -35,7 +35,7 @@ final class LocalQueues {
 
 	private final List<Map<QueueKey, LocalQueue>> parts = new ArrayList<>(PARTS);
 
-	private final Contenders contenders;
+	private final ContenderManager contenders;
 
 	private final LockClock clock;
 
@@ -47,7 +47,7 @@ final class LocalQueues {
 
 	private volatile boolean closed;
 
-	LocalQueues(Contenders contenders, LockClock clock, int localHandovers, Watchers watchers) {
+	QueueRegistry(ContenderManager contenders, LockClock clock, int localHandovers, Watchers watchers) {
 		this.newQueue = (key) -> new LocalQueue(watchers);
 		this.contenders = contenders;
 		this.clock = clock;

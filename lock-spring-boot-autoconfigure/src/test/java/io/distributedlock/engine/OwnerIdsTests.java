@@ -13,12 +13,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-class OwnerTokensTests {
+class OwnerIdsTests {
 
 	@Test
 	void tokenNamesApplicationHostAndProcess() {
-		OwnerTokens tokens = new OwnerTokens("my orders:app#1");
-		assertThat(OwnerTokens.describe(tokens.next(), null)).satisfies((holder) -> {
+		OwnerIds tokens = new OwnerIds("my orders:app#1");
+		assertThat(OwnerIds.describe(tokens.next(), null)).satisfies((holder) -> {
 			assertThat(holder.application()).isEqualTo("my_orders_app_1");
 			assertThat(holder.host()).matches("[\\w.-]+");
 			assertThat(holder.pid()).isEqualTo(ProcessHandle.current().pid());
@@ -29,8 +29,8 @@ class OwnerTokensTests {
 
 	@Test
 	void tokensDifferWithinAndBetweenInstances() {
-		OwnerTokens one = new OwnerTokens("app");
-		OwnerTokens two = new OwnerTokens("app");
+		OwnerIds one = new OwnerIds("app");
+		OwnerIds two = new OwnerIds("app");
 		Set<String> tokens = new HashSet<>();
 		for (int i = 0; i < 1000; i++) {
 			assertThat(tokens.add(one.next())).isTrue();
@@ -40,13 +40,13 @@ class OwnerTokensTests {
 
 	@Test
 	void longApplicationNameIsCut() {
-		assertThat(new OwnerTokens("x".repeat(1000)).next()).hasSizeLessThan(256);
+		assertThat(new OwnerIds("x".repeat(1000)).next()).hasSizeLessThan(256);
 	}
 
 	@Test
 	void descriptionOfAHolderSaysSinceWhenItHasTheLock() {
-		String token = new OwnerTokens("app").next();
-		Instant since = OwnerTokens.describe(token, Duration.ofMinutes(1)).since();
+		String token = new OwnerIds("app").next();
+		Instant since = OwnerIds.describe(token, Duration.ofMinutes(1)).since();
 		assertThat(since).isCloseTo(Instant.now().minus(Duration.ofMinutes(1)), within(5, ChronoUnit.SECONDS));
 	}
 
@@ -54,7 +54,7 @@ class OwnerTokensTests {
 	@ValueSource(strings = { "x", "", "secret:token", "a@b", "a@b/1:no-count", ":#@", "8b0c63ad-0f2c", "a@b/c:d#1",
 			"a@b/99999999999999999999:d#1" })
 	void tokenOfAnotherProgramIsNotShown(String token) {
-		assertThat(OwnerTokens.describe(token, Duration.ZERO)).isNull();
+		assertThat(OwnerIds.describe(token, Duration.ZERO)).isNull();
 	}
 
 }

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Creates the owner tokens of this JVM: {@code application@host/pid:<random>#<count>}.
  * The 128 random bits are unique to this instance, and the count to each acquisition.
  */
-final class OwnerTokens {
+final class OwnerIds {
 
 	private static final int MAX_PART_LENGTH = 64;
 
@@ -27,7 +27,7 @@ final class OwnerTokens {
 
 	private final AtomicLong count = new AtomicLong();
 
-	OwnerTokens(String application) {
+	OwnerIds(String application) {
 		byte[] random = new byte[16];
 		new SecureRandom().nextBytes(random);
 		this.prefix = "%s@%s/%s:%s#".formatted(readable(application), readable(hostName()),
