@@ -67,7 +67,6 @@ final class Campaign implements AutoCloseable {
 			awaitEveryKindOfCall();
 			Commands commands = countCommands();
 			Map<String, Long> heap = usedHeap();
-			long firstFault = System.nanoTime();
 			injectFaults(watch);
 			pause(this.settings.calmTime());
 			this.clients.forEach(this::stop);
@@ -78,12 +77,8 @@ final class Campaign implements AutoCloseable {
 			heap.keySet().retainAll(heapAfter.keySet());
 			heap.replaceAll((client, before) -> heapAfter.get(client) - before);
 			List<Interval> windows = this.topology.mayForgetLocks() ? watch.windows() : List.of();
-			// A quorum shows a mark or lock token only while a majority has it and
-			// answers
-			List<Interval> doubts = this.topology.mayForgetLocks() ? windows
-					: List.of(new Interval(firstFault, System.nanoTime()));
 			return new CampaignResult(this.settings, this.faults, history(), commands, heap, this.leftovers, windows,
-					doubts);
+					watch.windows());
 		}
 	}
 

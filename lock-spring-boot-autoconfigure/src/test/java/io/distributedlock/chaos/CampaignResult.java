@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
  * beginning to the end
  * @param leftovers locks, waiters and keys that were left in clients and servers
  * @param windows when the servers may have forgotten locks
- * @param doubts when the servers may have lost or hidden marks and lock tokens
+ * @param doubts when any server, even one node of a quorum, may have lost data
  */
 record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, History history, Commands commands,
 		Map<String, Long> heapGrowth, List<String> leftovers, List<Interval> windows, List<Interval> doubts) {

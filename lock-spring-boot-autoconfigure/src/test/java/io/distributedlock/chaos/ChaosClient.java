@@ -96,7 +96,8 @@ public final class ChaosClient {
 		this.locks = context.getBean(LockTemplate.class);
 		this.history = new HistoryWriter(history);
 		this.held = new HeldLocks(this.locks);
-		this.once = new OnceCalls(context.getBean(OnceCalls.Orders.class), this.history);
+		this.once = new OnceCalls(context.getBean(OnceCalls.Orders.class), context.getBean(OnceCalls.Releases.class),
+				this.history);
 		this.lockTokens = new LockTokenCalls(this.locks, this.history, history.getParent());
 	}
 
@@ -106,7 +107,8 @@ public final class ChaosClient {
 	 */
 	public static void main(String[] arguments) throws IOException {
 		String[] properties = List.of(arguments).subList(4, arguments.length).toArray(String[]::new);
-		ApplicationContext context = new SpringApplicationBuilder(Application.class, OnceCalls.Orders.class)
+		ApplicationContext context = new SpringApplicationBuilder(Application.class, OnceCalls.Orders.class,
+				OnceCalls.Releases.class)
 			.web(WebApplicationType.NONE)
 			.properties("spring.application.name=" + arguments[0], "spring.main.banner-mode=off",
 					"logging.level.root=error")

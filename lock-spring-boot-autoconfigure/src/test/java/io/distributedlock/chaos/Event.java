@@ -26,8 +26,8 @@ record Event(Kind kind, String subject, Interval time) {
 		SUCCEEDED,
 
 		/**
-		 * That success has certainly left a mark: its call returned before its lease
-		 * ended, and without a warning. The time is that of the success.
+		 * That success has certainly left a mark: its lease was not lost, and the mark
+		 * was not given up after a whole time to live. The time is that of the success.
 		 */
 		MARKED,
 

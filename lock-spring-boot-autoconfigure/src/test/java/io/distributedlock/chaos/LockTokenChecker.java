@@ -13,8 +13,7 @@ import io.distributedlock.chaos.Event.Kind;
  * Finds lock tokens that ended too early, or worked for too long. The
  * {@link HistoryChecker} checks that their uses exclude each other.
  *
- * @param doubts the times in which the servers may have lost or hidden a lock token, or
- * its release
+ * @param doubts the times in which the servers may have lost a lock token, or its release
  * @param lifetime for how long a lock token certainly lasts after it was made or extended
  */
 record LockTokenChecker(Collection<Interval> doubts, Duration lifetime) {

@@ -1,9 +1,10 @@
 package io.distributedlock.chaos;
 
 import java.time.Duration;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.ConcurrentHashMap;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
@@ -16,7 +17,10 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
+import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.chaos.Event.Kind;
+import io.distributedlock.engine.LockHold;
+import io.distributedlock.engine.LockListener;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -43,33 +47,34 @@ final class OnceCalls {
 
 	private final HoldRecorder holds;
 
-	private final AtomicLong warnings = new AtomicLong();
+	private final Map<String, Payment> successes;
 
-	OnceCalls(Orders orders, HistoryWriter history) {
+	OnceCalls(Orders orders, Releases releases, HistoryWriter history) {
+		this.successes = releases.successes;
 		this.orders = orders;
 		this.history = history;
 		this.holds = new HoldRecorder(history, HistoryWriter.HOLD);
-		countWarnings();
+		watchWarnings();
 	}
 
 	/**
-	 * Only the log says that a mark could not be stored. Repeated warnings have the level
+	 * Only the log says that a mark was given up. Repeated warnings have the level
 	 * "debug".
 	 */
-	private void countWarnings() {
-		AppenderBase<ILoggingEvent> counter = new AppenderBase<>() {
+	private void watchWarnings() {
+		AppenderBase<ILoggingEvent> watch = new AppenderBase<>() {
 
 			@Override
 			protected void append(ILoggingEvent event) {
-				OnceCalls.this.warnings.incrementAndGet();
+				OnceCalls.this.successes.values().forEach((payment) -> payment.warned(event.getFormattedMessage()));
 			}
 
 		};
-		counter.start();
+		watch.start();
 		Logger logger = (Logger) LoggerFactory.getLogger("io.distributedlock.once");
 		logger.setLevel(Level.DEBUG);
 		logger.setAdditive(false);
-		logger.addAppender(counter);
+		logger.addAppender(watch);
 	}
 
 	void pay(Random random) throws Exception {
@@ -79,13 +84,8 @@ final class OnceCalls {
 	}
 
 	private String outcomeOf(Payment payment) throws Exception {
-		long warnings = this.warnings.get();
 		try {
-			long succeeded = this.orders.pay(payment.order, payment);
-			if (System.nanoTime() - payment.leaseEnd >= 0 || this.warnings.get() != warnings) {
-				return "succeeded-in-doubt";
-			}
-			this.history.event(Kind.MARKED, payment.order, payment.asked, succeeded);
+			this.orders.pay(payment.order, payment);
 			return "succeeded";
 		}
 		catch (DuplicateCallException ex) {
@@ -110,6 +110,32 @@ final class OnceCalls {
 	}
 
 	/**
+	 * Learns how the lease of a success ends, which may be long after its call has
+	 * returned.
+	 */
+	static class Releases implements LockListener {
+
+		/**
+		 * The successes whose leases have not ended, by key and fencing token.
+		 */
+		private final Map<String, Payment> successes = new ConcurrentHashMap<>();
+
+		@Override
+		public void released(LockHold hold, ReleaseOutcome outcome, Duration held) {
+			Payment payment = this.successes.remove(hold.key() + "#" + hold.fencingToken());
+			if (payment != null) {
+				payment.released();
+			}
+		}
+
+		@Override
+		public void lost(LockHold hold, String reason, Duration held) {
+			this.successes.remove(hold.key() + "#" + hold.fencingToken());
+		}
+
+	}
+
+	/**
 	 * The work under the lock, which returns the time of its success.
 	 */
 	private final class Payment implements Callable<Long> {
@@ -122,7 +148,9 @@ final class OnceCalls {
 
 		private final Duration time;
 
-		private long leaseEnd;
+		private volatile long succeeded;
+
+		private volatile boolean givenUp;
 
 		Payment(boolean declined, Duration time) {
 			this.declined = declined;
@@ -139,9 +167,28 @@ final class OnceCalls {
 				throw new Declined();
 			}
 			long end = System.nanoTime();
-			this.leaseEnd = end + lease.remainingValidity().toNanos();
+			this.succeeded = end;
+			if (lease.isHeld()) {
+				OnceCalls.this.successes.put(lease.key() + "#" + lease.fencingToken(), this);
+			}
 			OnceCalls.this.history.event(Kind.SUCCEEDED, this.order, this.asked, end);
 			return end;
+		}
+
+		/**
+		 * A warning is no excuse before a whole time to live has passed.
+		 */
+		void warned(String message) {
+			if (message.contains("'order::%s'".formatted(this.order))
+					&& System.nanoTime() - this.succeeded >= Campaign.TTL.toNanos()) {
+				this.givenUp = true;
+			}
+		}
+
+		void released() {
+			if (!this.givenUp) {
+				OnceCalls.this.history.event(Kind.MARKED, this.order, this.asked, this.succeeded);
+			}
 		}
 
 	}

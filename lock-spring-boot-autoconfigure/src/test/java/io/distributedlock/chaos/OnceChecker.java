@@ -10,7 +10,7 @@ import io.distributedlock.chaos.Event.Kind;
 /**
  * Finds duplicates that ran, and calls that were refused although they were none.
  *
- * @param doubts the times in which the servers may have lost or hidden a mark
+ * @param doubts the times in which the servers may have lost a mark
  * @param period for how long a mark certainly lasts
  */
 record OnceChecker(Collection<Interval> doubts, Duration period) {
