@@ -3,6 +3,7 @@ package io.distributedlock.interceptor.call;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -28,6 +29,9 @@ import org.springframework.core.MethodParameter;
  */
 @InternalApi
 public final class LockedMethod {
+
+	private static final Comparator<LockDefinition> STRICTEST_FIRST = Comparator
+		.comparing(LockDefinition::onStoreFailure);
 
 	private final List<LockDefinition> definitions;
 
@@ -130,7 +134,7 @@ public final class LockedMethod {
 	 * @return what to do
 	 */
 	OnStoreFailure onStoreFailure() {
-		return Collections.min(this.definitions.stream().map(LockDefinition::onStoreFailure).toList());
+		return Collections.min(this.definitions, STRICTEST_FIRST).onStoreFailure();
 	}
 
 	/**
