@@ -9,8 +9,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
@@ -89,23 +87,12 @@ public final class CallerLookup {
 	 * @return its callers
 	 */
 	public LockInfo inspect(String key) {
-		try {
-			return CompletableFuture.completedFuture(key)
-				.thenCompose(this.store::inspect)
-				.thenCompose(this::explain)
-				.get(this.timeout.toNanos(), TimeUnit.NANOSECONDS);
-		}
-		catch (ExecutionException | TimeoutException ex) {
-			Throwable cause = Futures.unwrapAll(ex);
-			String message = "The state of lock '%s' is unknown: %s. Check the lock store.".formatted(key,
-					Futures.reason(cause));
-			throw (cause instanceof TimeoutException || cause instanceof LockStoreUnavailableException)
-					? new LockStoreUnavailableException(message, cause) : new LockStoreException(message, cause);
-		}
-		catch (InterruptedException ex) {
-			Thread.currentThread().interrupt();
-			throw new LockInterruptedException(key);
-		}
+		CompletionStage<LockInfo> info = CompletableFuture.completedFuture(key).thenCompose(this.store::inspect).thenCompose(this::explain);
+		return Futures.await(info, this.timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
+			Throwable cause = Futures.unwrapAll(failure);
+			String message = "The state of lock '%s' is unknown: %s. Check the lock store.".formatted(key, Futures.reason(cause));
+			return (cause instanceof TimeoutException || cause instanceof LockStoreUnavailableException) ? new LockStoreUnavailableException(message, cause) : new LockStoreException(message, cause);
+		});
 	}
 
 	/**

@@ -1,5 +1,7 @@
 package io.distributedlock.engine;
 
+import java.time.Duration;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -45,6 +47,19 @@ final class AsyncDeadlines {
 		this.pending.add(deadline);
 		this.sweep.by(time);
 		return deadline;
+	}
+
+	/**
+	 * Run an action once: when a stage completes, or else when the time-out is over.
+	 * @param action the action, which must not block
+	 */
+	void runAfter(CompletionStage<?> stage, Duration timeout, Runnable action) {
+		Deadline deadline = add(this.clock.nanoTime() + timeout.toNanos(), action);
+		stage.whenComplete((result, failure) -> {
+			if (remove(deadline)) {
+				action.run();
+			}
+		});
 	}
 
 	/**

@@ -12,10 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import io.distributedlock.LockException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
-import io.distributedlock.internal.LockTimer;
-import io.distributedlock.internal.Warnings;
 import io.distributedlock.store.LeaseRequest;
-import io.distributedlock.store.LockStore;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
@@ -46,15 +43,9 @@ final class BackgroundReleases {
 
 	private static final long MAX_BACKOFF = Duration.ofSeconds(1).toNanos();
 
-	private final LockStore store;
-
-	private final LockTimer timer;
+	private final EngineServices services;
 
 	private final LockClock clock;
-
-	private final StoreHealth health;
-
-	private final Warnings warnings;
 
 	private final long attemptTimeout;
 
@@ -64,14 +55,10 @@ final class BackgroundReleases {
 
 	private final AtomicBoolean ticking = new AtomicBoolean();
 
-	BackgroundReleases(LockStore store, LockTimer timer, LockClock clock, StoreHealth health, Warnings warnings,
-			Duration responseTimeout) {
-		this.store = store;
-		this.timer = timer;
-		this.clock = clock;
-		this.health = health;
-		this.warnings = warnings;
-		this.attemptTimeout = Math.max(MIN_ATTEMPT_TIMEOUT.toNanos(), responseTimeout.toNanos());
+	BackgroundReleases(EngineServices services) {
+		this.services = services;
+		this.clock = services.clock();
+		this.attemptTimeout = Math.max(MIN_ATTEMPT_TIMEOUT.toNanos(), services.settings().responseTimeout().toNanos());
 	}
 
 	/**
@@ -97,7 +84,7 @@ final class BackgroundReleases {
 	 */
 	void releaseLate(LeaseRequest request, long rest, boolean broken) {
 		Pending release = add(request, rest, broken);
-		if (this.timer.schedule(() -> attempt(release), 0) == null) {
+		if (this.services.timer().schedule(() -> attempt(release), 0) == null) {
 			attempt(release);
 		}
 	}
@@ -116,11 +103,11 @@ final class BackgroundReleases {
 
 	private void attempt(Pending release) {
 		long rest = release.keptUntil - this.clock.nanoTime();
-		CompletionStage<Boolean> attempt = this.timer.limit(send(release, rest).toCompletableFuture().copy(),
+		CompletionStage<Boolean> attempt = this.services.timer().limit(send(release, rest).toCompletableFuture().copy(),
 				this.attemptTimeout);
 		attempt.whenComplete((released, failure) -> {
 			if (failure != null) {
-				this.health.failed(Futures.unwrapAll(failure));
+				this.services.health().failed(Futures.unwrapAll(failure));
 			}
 			long now = this.clock.nanoTime();
 			// A lost renewal may still find a lock that is kept
@@ -137,8 +124,8 @@ final class BackgroundReleases {
 	}
 
 	private CompletionStage<Boolean> send(Pending release, long rest) {
-		return (rest > 0) ? this.store.keep(release.request.withTtl(Duration.ofNanos(rest)))
-				: this.store.release(release.request);
+		return (rest > 0) ? this.services.store().keep(release.request.withTtl(Duration.ofNanos(rest)))
+				: this.services.store().release(release.request);
 	}
 
 	/**
@@ -148,7 +135,7 @@ final class BackgroundReleases {
 	private boolean isRefused(Pending release, Throwable failure, long now) {
 		boolean refused = !isTemporary(failure) && now - release.startedAt >= release.request.ttl().toNanos();
 		if (refused) {
-			this.warnings.warn(logger, "Gave up releasing lock '%s' in the background"
+			this.services.warnings().warn(logger, "Gave up releasing lock '%s' in the background"
 				.formatted(LockException.printable(release.request.key())), "refused release", failure);
 		}
 		return refused;
@@ -160,7 +147,7 @@ final class BackgroundReleases {
 
 	private void ensureTicking() {
 		if (this.ticking.compareAndSet(false, true)) {
-			this.timer.schedule(this::tick, TICK);
+			this.services.timer().schedule(this::tick, TICK);
 		}
 	}
 
@@ -168,7 +155,7 @@ final class BackgroundReleases {
 		this.ticking.set(false);
 		dropOldest();
 		long now = this.clock.nanoTime();
-		int attempts = (this.health.failure() != null) ? MAX_ATTEMPTS_PER_TICK_IN_OUTAGE : MAX_ATTEMPTS_PER_TICK;
+		int attempts = (this.services.health().failure() != null) ? MAX_ATTEMPTS_PER_TICK_IN_OUTAGE : MAX_ATTEMPTS_PER_TICK;
 		for (Iterator<Pending> it = this.queue.iterator(); it.hasNext() && attempts > 0;) {
 			Pending release = it.next();
 			if (release.nextAttempt - now <= 0) {
@@ -190,7 +177,7 @@ final class BackgroundReleases {
 		while (this.pending.get() > MAX_PENDING && !this.queue.isEmpty()) {
 			Pending oldest = this.queue.remove();
 			this.pending.decrementAndGet();
-			this.warnings.warn(logger,
+			this.services.warnings().warn(logger,
 					("Not releasing lock '%s' in the background, as more than %d releases wait for the store. "
 							+ "It stays locked until its time runs out.")
 						.formatted(LockException.printable(oldest.request.key()), MAX_PENDING),

@@ -13,11 +13,9 @@ import java.util.function.Supplier;
 
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
-import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
-import io.distributedlock.store.LockStore;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,22 +53,16 @@ final class ContenderManager {
 	 */
 	static final int LONG_BACKLOG = 10_000;
 
-	private final LockStore store;
+	private final EngineServices services;
 
 	private final BackgroundReleases releases;
 
-	private final LockTimer timer;
-
 	private final LockClock clock;
-
-	private final OwnerIds ownerIds;
 
 	/**
 	 * Supplied late, as the listener itself needs the contenders.
 	 */
 	private final Supplier<Listener> listener;
-
-	private final StoreHealth health;
 
 	private final ConcurrentMap<String, Contender> open = new ConcurrentHashMap<>();
 
@@ -84,17 +76,13 @@ final class ContenderManager {
 
 	private final Backlog<Contender> backlog;
 
-	ContenderManager(LockStore store, BackgroundReleases releases, LockTimer timer, LockClock clock, OwnerIds ownerIds,
-			StoreHealth health, Supplier<Listener> listener) {
-		this.store = store;
+	ContenderManager(EngineServices services, BackgroundReleases releases, Supplier<Listener> listener) {
+		this.services = services;
 		this.releases = releases;
-		this.timer = timer;
-		this.clock = clock;
-		this.ownerIds = ownerIds;
-		this.health = health;
+		this.clock = services.clock();
 		this.listener = listener;
-		this.sweep = new Sweep(timer, clock::nanoTime, this::askDue);
-		this.backlog = new Backlog<>(timer, clock, this::askFirst);
+		this.sweep = new Sweep(services.timer(), services.clock()::nanoTime, this::askDue);
+		this.backlog = new Backlog<>(services.timer(), services.clock(), this::askFirst);
 	}
 
 	/**
@@ -102,7 +90,7 @@ final class ContenderManager {
 	 * @param waited how long the waiter that it stands for has waited
 	 */
 	Contender create(QueueKey queueKey, Duration waited) {
-		String owner = LeaseRequest.withPermits(this.ownerIds.next(), queueKey.permits());
+		String owner = LeaseRequest.withPermits(this.services.ownerIds().next(), queueKey.permits());
 		return new Contender(queueKey, queueKey.mark() ? LeaseRequest.ofMark(owner) : owner, waited);
 	}
 
@@ -160,7 +148,7 @@ final class ContenderManager {
 	 * otherwise start the next contender one level deeper in the stack.
 	 */
 	void startSoon(List<Contender> contenders) {
-		this.timer.schedule(() -> contenders.forEach(this::start), 0);
+		this.services.timer().schedule(() -> contenders.forEach(this::start), 0);
 	}
 
 	/**
@@ -183,13 +171,13 @@ final class ContenderManager {
 		long sentAt = this.clock.nanoTime();
 		contender.asks(sentAt, interval(contender));
 		this.sweep.by(contender.nextCheck());
-		CompletionStage<AcquireReply> question = this.store.acquire(contender.question(), contender.queueKey().waits());
-		CompletableFuture<AcquireReply> answer = question.toCompletableFuture();
-		if (answer.isDone() && !answer.isCompletedExceptionally()) {
-			requestEnded(contender, answer.join(), null, sentAt, hinted);
+		CompletionStage<AcquireReply> call = this.services.store().acquire(contender.question(), contender.queueKey().waits());
+		CompletableFuture<AcquireReply> future = call.toCompletableFuture();
+		if (future.isDone() && !future.isCompletedExceptionally()) {
+			requestEnded(contender, future.join(), null, sentAt, hinted);
 			return;
 		}
-		question.whenComplete((reply, failure) -> requestEnded(contender, reply, failure, sentAt, hinted));
+		call.whenComplete((reply, failure) -> requestEnded(contender, reply, failure, sentAt, hinted));
 	}
 
 	private void requestEnded(Contender contender, AcquireReply reply, @Nullable Throwable failure, long sentAt,
@@ -270,12 +258,12 @@ final class ContenderManager {
 
 	private void replyReceived(Contender contender, AcquireReply reply, long sentAt) {
 		if (!(reply instanceof AcquireReply.Failed)) {
-			this.health.answered();
+			this.services.health().answered();
 			this.backlog.ended(contender.number());
 		}
 		if (reply instanceof AcquireReply.Granted granted) {
 			if (contender.hasMissedItsHint()) {
-				this.store.verifyListening();
+				this.services.store().verifyListening();
 			}
 			grantReceived(contender, granted.fencingToken(), sentAt);
 		}
@@ -331,7 +319,7 @@ final class ContenderManager {
 	}
 
 	private void failureReceived(Contender contender, Throwable failure, long sentAt) {
-		this.health.failed(failure);
+		this.services.health().failed(failure);
 		if (!(failure instanceof LockStoreUnavailableException unavailable)) {
 			this.backlog.ended(contender.number());
 			if (contender.close()) {
@@ -379,7 +367,7 @@ final class ContenderManager {
 	 * store refuses the release as well, there is no point in repeating it.
 	 */
 	private void releaseAfterRefusal(Contender contender) {
-		this.store.release(contender.request()).whenComplete((released, failure) -> {
+		this.services.store().release(contender.request()).whenComplete((released, failure) -> {
 			if (failure != null && Futures.unwrapAll(failure) instanceof LockStoreUnavailableException) {
 				release(contender);
 			}
@@ -433,10 +421,10 @@ final class ContenderManager {
 		}
 		long sentAt = this.clock.nanoTime();
 		batch.forEach((contender) -> contender.asks(sentAt, interval(contender)));
-		this.store.recheck(batch.stream().map(Contender::question).toList()).whenComplete((replies, failure) -> {
+		this.services.store().recheck(batch.stream().map(Contender::question).toList()).whenComplete((replies, failure) -> {
 			repliesReceived(batch, replies, failure, sentAt);
 			if (due.hasNext()) {
-				this.timer.schedule(() -> askAll(due), 0);
+				this.services.timer().schedule(() -> askAll(due), 0);
 			}
 		}).whenComplete((replies, failure) -> this.underWay.decrementAndGet());
 	}

@@ -14,7 +14,6 @@ import java.util.stream.Stream;
 import io.distributedlock.LockHolder;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.store.LeaseRequest;
-import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.watch.Holding;
 import io.distributedlock.watch.LockView;
@@ -28,11 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class EngineView implements LockView {
 
-	private final String instance;
-
-	private final LockStore store;
-
-	private final LockClock clock;
+	private final EngineServices services;
 
 	private final QueueRegistry queues;
 
@@ -42,20 +37,17 @@ final class EngineView implements LockView {
 
 	private final Refusals refusals;
 
-	EngineView(String instance, LockStore store, LockClock clock, QueueRegistry queues, LeaseWatch watch,
-			ThreadLeases threadLeases, Refusals refusals) {
-		this.instance = instance;
-		this.store = store;
-		this.clock = clock;
+	EngineView(EngineServices services, QueueRegistry queues, LeaseWatch watch, ThreadLeases threadLeases) {
+		this.services = services;
 		this.queues = queues;
 		this.watch = watch;
 		this.threadLeases = threadLeases;
-		this.refusals = refusals;
+		this.refusals = new Refusals(services, queues);
 	}
 
 	@Override
 	public String instance() {
-		return this.instance;
+		return this.services.ownerIds().instance();
 	}
 
 	@Override
@@ -65,12 +57,12 @@ final class EngineView implements LockView {
 
 	@Override
 	public long nanoTime() {
-		return this.clock.nanoTime();
+		return this.services.clock().nanoTime();
 	}
 
 	@Override
 	public long timeOfDayAt(long time) {
-		return this.clock.timeOfDayAt(time);
+		return this.services.clock().timeOfDayAt(time);
 	}
 
 	@Override
@@ -120,7 +112,7 @@ final class EngineView implements LockView {
 		if (contender == null) {
 			return CompletableFuture.completedStage(own);
 		}
-		return this.store.inspect(waiting.key()).thenApply((state) -> {
+		return this.services.store().inspect(waiting.key()).thenApply((state) -> {
 			int ahead = Math.max(state.waiters().indexOf(contender.request().owner()), 0);
 			return state.waiters().stream().limit(ahead).mapToInt(LeaseRequest::permits).reduce(own, Math::min);
 		}).exceptionally((failure) -> own);

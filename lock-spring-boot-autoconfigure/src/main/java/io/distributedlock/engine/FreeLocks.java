@@ -1,6 +1,5 @@
 package io.distributedlock.engine;
 
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -25,20 +24,14 @@ final class FreeLocks {
 
 	private final WaitManager waits;
 
-	private final AsyncDeadlines deadlines;
-
-	private final LockClock clock;
+	private final EngineServices services;
 
 	private final Executor completions;
 
-	private final long responseTimeout;
-
-	FreeLocks(WaitManager waits, AsyncDeadlines deadlines, LockClock clock, Executor completions, Duration responseTimeout) {
+	FreeLocks(EngineServices services, WaitManager waits) {
+		this.services = services;
 		this.waits = waits;
-		this.deadlines = deadlines;
-		this.clock = clock;
-		this.completions = completions;
-		this.responseTimeout = responseTimeout.toNanos();
+		this.completions = services.completions();
 	}
 
 	/**
@@ -49,10 +42,10 @@ final class FreeLocks {
 	List<LockLease> acquire(List<LockSpec> specs, Predicate<LockSpec> isOwn,
 			Function<LockSpec, @Nullable LockLease> reenter) {
 		Map<String, Waiter> requests = request(specs.stream().filter(isOwn.negate()).toList(), Thread.currentThread());
-		long deadline = this.clock.nanoTime() + this.responseTimeout;
+		long deadline = this.services.clock().nanoTime() + this.services.settings().responseTimeout().toNanos();
 		try {
 			for (Waiter request : requests.values()) {
-				request.awaitEnd(deadline - this.clock.nanoTime());
+				request.awaitEnd(deadline - this.services.clock().nanoTime());
 			}
 		}
 		catch (InterruptedException ex) {
@@ -75,13 +68,8 @@ final class FreeLocks {
 				leases.forEach(ThreadBoundLease::discardAsync);
 			}
 		});
-		AsyncDeadlines.Deadline deadline = this.deadlines.add(this.clock.nanoTime() + this.responseTimeout, end);
 		CompletionStage<Void> replies = CompletableFuture.allOf(requests.values().toArray(Waiter[]::new));
-		replies.whenComplete((ignored, failure) -> {
-			if (this.deadlines.remove(deadline)) {
-				end.run();
-			}
-		});
+		this.services.deadlines().runAfter(replies, this.services.settings().responseTimeout(), end);
 		return result;
 	}
 

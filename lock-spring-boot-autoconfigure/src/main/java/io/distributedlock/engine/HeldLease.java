@@ -2,12 +2,10 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
-import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 
 import io.distributedlock.KeySpellings;
 import io.distributedlock.LockException;
-import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.internal.LossReactions;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
@@ -15,35 +13,18 @@ import io.distributedlock.watch.Holding;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a lease. {@link LeaseManager} extend and release it, and the {@link LeaseWatch}
- * renews it.
+ * The state of a lease: who holds it, and whether it was released, passed on or lost. The
+ * {@link LeaseManager} extends and releases it, and the {@link LeaseWatch} renews it.
  * <p>
- * A thread that acquires the same lock again gets another entry into the lease. The lease
- * belongs to the thread while one of its entries is attached to the thread, and otherwise
- * to no thread.
- * <p>
- * Validity counts from the sending of a command, not from its answer, as the store may
- * have started the lease at any moment between them.
- * <p>
- * There may be hundreds of thousands of leases, so this uses field updaters instead of
- * {@code Atomic…} objects.
+ * {@link RenewableLease} has its validity and the schedule of its renewal, and
+ * {@link ReentrantLease} its entries and its thread. There may be hundreds of thousands
+ * of leases, so these parts are superclasses instead of further objects, and all three use
+ * field updaters instead of {@code Atomic…} objects.
  */
-final class HeldLease implements LockHold, Holding {
+final class HeldLease extends RenewableLease implements LockHold, Holding {
 
 	private static final AtomicIntegerFieldUpdater<HeldLease> STATE = AtomicIntegerFieldUpdater
 		.newUpdater(HeldLease.class, "state");
-
-	private static final AtomicIntegerFieldUpdater<HeldLease> ENTRIES = AtomicIntegerFieldUpdater
-		.newUpdater(HeldLease.class, "entries");
-
-	private static final AtomicIntegerFieldUpdater<HeldLease> ATTACHED = AtomicIntegerFieldUpdater
-		.newUpdater(HeldLease.class, "attached");
-
-	private static final AtomicIntegerFieldUpdater<HeldLease> LEFT_BEHIND = AtomicIntegerFieldUpdater
-		.newUpdater(HeldLease.class, "leftBehind");
-
-	private static final AtomicLongFieldUpdater<HeldLease> VALID_UNTIL = AtomicLongFieldUpdater
-		.newUpdater(HeldLease.class, "validUntil");
 
 	private static final AtomicReferenceFieldUpdater<HeldLease, @Nullable LossReactions> REACTIONS = AtomicReferenceFieldUpdater
 		.newUpdater(HeldLease.class, LossReactions.class, "reactions");
@@ -57,23 +38,17 @@ final class HeldLease implements LockHold, Holding {
 
 	private static final int LOST = 2;
 
-	private static final long FIXED_DRIFT = Duration.ofMillis(2).toNanos();
+	private static final int NOTHING_TOLD = 0;
 
-	/**
-	 * Leases are visited twice a second, so renewing still earlier would not let more of
-	 * them share a command.
-	 */
-	private static final long MAX_SLACK = Duration.ofMillis(500).toNanos();
+	private static final int BEGINNING_TOLD = 1;
 
-	private final QueueKey queueKey;
+	private static final int END_TOLD = 2;
 
 	private String name = "";
 
 	private @Nullable String method;
 
 	private @Nullable String traceId;
-
-	private final LeaseRequest request;
 
 	private final long fencingToken;
 
@@ -88,22 +63,11 @@ final class HeldLease implements LockHold, Holding {
 	 */
 	private volatile @Nullable Duration extension;
 
-	private volatile @Nullable Thread thread;
-
 	private final HandOver handOver;
-
-	private final long acquiredAt;
 
 	private boolean reentrant;
 
 	private boolean releasedAtStop;
-
-	private volatile Origin origin = Origin.SCOPED;
-
-	/**
-	 * Whether the locked code may continue on other threads than that of the lease.
-	 */
-	private volatile boolean asynchronous;
 
 	/**
 	 * Written before {@link #state} changes, read after it has.
@@ -112,23 +76,6 @@ final class HeldLease implements LockHold, Holding {
 
 	private volatile int state = HELD;
 
-	private volatile int entries = 1;
-
-	/**
-	 * How many of the entries are attached to the thread.
-	 */
-	private volatile int attached;
-
-	/**
-	 * How many of the attached entries belong to earlier tasks of the thread.
-	 */
-	private volatile int leftBehind;
-
-	/**
-	 * Whether a transaction postpones the release of one of the attached entries.
-	 */
-	private volatile boolean releasePostponed;
-
 	/**
 	 * Whether the store keeps the lock after the release, for the rest of its shortest
 	 * hold.
@@ -136,22 +83,10 @@ final class HeldLease implements LockHold, Holding {
 	private volatile boolean keptInStore;
 
 	/**
-	 * What the listeners know: nothing (0), the beginning (1) or the end (2).
+	 * What the listeners have been told about this lease.
 	 */
 	@SuppressWarnings("UnusedVariable") // read and written by TOLD
 	private volatile int told;
-
-	/**
-	 * Whether there was more than one entry. Written before {@link #entries} changes,
-	 * read after it has.
-	 */
-	private boolean enteredAgain;
-
-	private volatile boolean renewing;
-
-	private volatile long validUntil;
-
-	private volatile long nextRenewal;
 
 	/**
 	 * End of the time set by {@link LeaseManager#keepFor}. The store keeps the lock until then,
@@ -186,13 +121,6 @@ final class HeldLease implements LockHold, Holding {
 
 	private volatile @Nullable LossReactions reactions;
 
-	private volatile int renewals;
-
-	/**
-	 * The clock's gap count when the store last confirmed the lease after a gap, or zero.
-	 */
-	private volatile short confirmedAfterGaps;
-
 	/**
 	 * Create the lease that the store has granted. It has no {@link #giveTo holder} yet.
 	 * @param fencingToken the first fencing token of the grant
@@ -204,28 +132,18 @@ final class HeldLease implements LockHold, Holding {
 	}
 
 	HeldLease(QueueKey queueKey, LeaseRequest request, HandOver handOver, long fencingToken, long sentAt, long now) {
-		this.queueKey = queueKey;
-		this.request = request;
+		super(queueKey, request, sentAt, now);
 		this.fencingToken = fencingToken;
 		this.timesPassed = 0;
 		this.handOver = handOver;
-		this.acquiredAt = now;
-		this.renewing = isToBeRenewed();
-		this.validUntil = endOfValidity(sentAt, ttl());
-		this.nextRenewal = sentAt + renewalInterval();
 		this.keptUntil = now;
 	}
 
 	private HeldLease(HeldLease from, long now) {
-		this.queueKey = from.queueKey;
-		this.request = from.request;
+		super(from, now);
 		this.fencingToken = from.fencingToken + 1;
 		this.timesPassed = (byte) (from.timesPassed + 1);
 		this.handOver = HandOver.LOCAL;
-		this.acquiredAt = now;
-		this.renewing = isToBeRenewed();
-		this.validUntil = from.validUntil;
-		this.nextRenewal = from.nextRenewal;
 		this.keptUntil = now;
 	}
 
@@ -241,39 +159,13 @@ final class HeldLease implements LockHold, Holding {
 		this.auxiliary = waiter.spec().isAuxiliary();
 		this.storedKey = KeySpellings.asStored(waiter.spec()).key();
 		this.releasedAtStop = waiter.spec().isReleaseAtStop();
-		this.thread = waiter.thread();
-		this.attached = (waiter.thread() != null) ? 1 : 0;
+		attachTo(waiter.thread());
 		waiter.setLease(this);
-	}
-
-	/**
-	 * Return whether this lease can be renewed at all.
-	 */
-	private boolean isToBeRenewed() {
-		Duration maxHold = this.queueKey.maxHold();
-		return this.queueKey.renew() && (maxHold == null || maxHold.compareTo(ttl()) > 0);
-	}
-
-	/**
-	 * Return until when a lease may be trusted. Clocks may drift by 1 % of the time to
-	 * live and 2 ms, as in the description of Redlock in the Redis documentation.
-	 */
-	static long endOfValidity(long sentAt, Duration ttl) {
-		long nanos = ttl.toNanos();
-		return sentAt + nanos - drift(nanos);
-	}
-
-	private static long drift(long ttl) {
-		return ttl / 100 + FIXED_DRIFT;
-	}
-
-	QueueKey queueKey() {
-		return this.queueKey;
 	}
 
 	@Override
 	public String key() {
-		return this.queueKey.key();
+		return queueKey().key();
 	}
 
 	@Override
@@ -293,16 +185,12 @@ final class HeldLease implements LockHold, Holding {
 
 	@Override
 	public int permits() {
-		return this.queueKey.permits();
+		return queueKey().permits();
 	}
 
 	@Override
 	public String owner() {
-		return this.request.owner();
-	}
-
-	Duration ttl() {
-		return this.queueKey.ttl();
+		return request().owner();
 	}
 
 	@Override
@@ -316,10 +204,6 @@ final class HeldLease implements LockHold, Holding {
 	}
 
 	@Override
-	public long acquiredAt() {
-		return this.acquiredAt;
-	}
-
 	boolean isHeld(long now) {
 		return this.state == HELD && !isExpired(now);
 	}
@@ -347,32 +231,10 @@ final class HeldLease implements LockHold, Holding {
 	}
 
 	/**
-	 * Return the kind of caller that acquired the lease on its thread.
-	 */
-	Origin origin() {
-		return this.origin;
-	}
-
-	void setOrigin(Origin origin) {
-		this.origin = origin;
-	}
-
-	void markAsynchronous() {
-		this.asynchronous = true;
-	}
-
-	/**
-	 * Return whether all locked code has run on the current thread.
-	 */
-	boolean isConfinedToCurrentThread() {
-		return this.thread == Thread.currentThread() && !this.asynchronous;
-	}
-
-	/**
 	 * Describe the holder to a caller that does not get the lock.
 	 */
 	SeenHolder seen(long now) {
-		return new SeenHolder(owner(), Duration.ofNanos(now - this.acquiredAt), now);
+		return new SeenHolder(owner(), Duration.ofNanos(now - acquiredAt()), now);
 	}
 
 	/**
@@ -380,142 +242,18 @@ final class HeldLease implements LockHold, Holding {
 	 * positive if it need not.
 	 */
 	long restOfMinHold(long now) {
-		Duration minHold = this.queueKey.minHold();
+		Duration minHold = queueKey().minHold();
 		long kept = this.keptUntil - now;
-		return (minHold != null) ? Math.max(this.acquiredAt + minHold.toNanos() - now, kept) : kept;
+		return (minHold != null) ? Math.max(acquiredAt() + minHold.toNanos() - now, kept) : kept;
 	}
 
 	void keepUntil(long end) {
 		this.keptUntil = end;
 	}
 
-	/**
-	 * Return how much of the longest hold is left. Not positive if it is over.
-	 */
-	private long restOfMaxHold(Duration maxHold, long now) {
-		return this.acquiredAt + maxHold.toNanos() - now;
-	}
-
-	/**
-	 * Return whether the longest hold is over.
-	 */
-	boolean isHeldTooLong(long now) {
-		Duration maxHold = this.queueKey.maxHold();
-		return maxHold != null && restOfMaxHold(maxHold, now) <= drift(ttl().toNanos());
-	}
-
-	/**
-	 * Return whether this lease can be extended to the given time from now.
-	 */
-	boolean isExtensibleTo(Duration time, long now) {
-		Duration maxHold = this.queueKey.maxHold();
-		return maxHold == null || time.toNanos() <= restOfMaxHold(maxHold, now);
-	}
-
 	@Override
 	public Duration remainingValidity(long now) {
-		return isHeld(now) ? Duration.ofNanos(this.validUntil - now) : Duration.ZERO;
-	}
-
-	/**
-	 * Add an entry that is attached to the thread.
-	 * @return false if other threads have released the last entry, or detached the lease
-	 * from the thread
-	 */
-	boolean enter() {
-		if (!incrementUnlessZero(ATTACHED)) {
-			return false;
-		}
-		this.enteredAgain = true;
-		return incrementUnlessZero(ENTRIES);
-	}
-
-	/**
-	 * Add an entry that belongs to no thread.
-	 * @return false if the last entry has been released
-	 */
-	boolean enterDetached() {
-		return incrementUnlessZero(ENTRIES);
-	}
-
-	private boolean incrementUnlessZero(AtomicIntegerFieldUpdater<HeldLease> count) {
-		return count.getAndUpdate(this, (current) -> (current > 0) ? current + 1 : 0) > 0;
-	}
-
-	/**
-	 * Set whether the release of one of the attached entries is postponed.
-	 */
-	void setReleasePostponed(boolean postponed) {
-		this.releasePostponed = postponed;
-	}
-
-	/**
-	 * Return whether the present task of the thread has one entry only.
-	 */
-	boolean isAttachedOnce() {
-		return this.attached - this.leftBehind == 1;
-	}
-
-	/**
-	 * Return whether the thread has an entry that it has not released.
-	 */
-	boolean isInUse() {
-		return this.attached > (this.releasePostponed ? 1 : 0);
-	}
-
-	/**
-	 * Return whether an entry belongs to no thread, as that of a running future does.
-	 */
-	boolean hasDetachedEntry() {
-		return this.entries > this.attached;
-	}
-
-	void countLeftBehind(int change) {
-		LEFT_BEHIND.addAndGet(this, change);
-	}
-
-	/**
-	 * Return whether only earlier tasks of the thread have entries. The end of the lease
-	 * does not concern its present task then.
-	 */
-	boolean isLeftBehind() {
-		return this.leftBehind > 0 && this.leftBehind >= this.attached;
-	}
-
-	@Override
-	public @Nullable Thread thread() {
-		return this.thread;
-	}
-
-	/**
-	 * Detach an entry from the thread. With the last one, the lease belongs to no thread.
-	 * @return whether it was the last
-	 */
-	boolean detach() {
-		if (ATTACHED.decrementAndGet(this) > 0) {
-			return false;
-		}
-		this.thread = null;
-		return true;
-	}
-
-	/**
-	 * Return whether the thread that acquired the lease may enter it again.
-	 */
-	boolean isAttached() {
-		return this.attached > 0;
-	}
-
-	/**
-	 * Return whether there are entries left. A lease that ended with some left was lost,
-	 * or was released because the engine stopped.
-	 */
-	boolean isEntered() {
-		return this.entries > 0;
-	}
-
-	boolean hasOtherEntries() {
-		return this.entries > 1;
+		return isHeld(now) ? Duration.ofNanos(validUntil() - now) : Duration.ZERO;
 	}
 
 	@Nullable Contender answeredLate() {
@@ -532,22 +270,6 @@ final class HeldLease implements LockHold, Holding {
 
 	void setTransferred(boolean transferred) {
 		this.transferred = transferred;
-	}
-
-	/**
-	 * Remove one entry.
-	 * @return whether it was the last
-	 */
-	boolean leave() {
-		return ENTRIES.decrementAndGet(this) == 0;
-	}
-
-	/**
-	 * Return whether there was more than one entry. The last one does not know what was
-	 * done under the others.
-	 */
-	boolean wasEnteredAgain() {
-		return this.enteredAgain;
 	}
 
 	/**
@@ -631,7 +353,7 @@ final class HeldLease implements LockHold, Holding {
 	 * told of that
 	 */
 	boolean beginningIsTold() {
-		return TOLD.compareAndSet(this, 0, 1);
+		return TOLD.compareAndSet(this, NOTHING_TOLD, BEGINNING_TOLD);
 	}
 
 	/**
@@ -639,15 +361,7 @@ final class HeldLease implements LockHold, Holding {
 	 * they know of the beginning.
 	 */
 	boolean endIsToBeTold() {
-		return TOLD.getAndSet(this, 2) == 1;
-	}
-
-	/**
-	 * Return whether a new lease may be entered: at least a quarter of its time to live
-	 * is left.
-	 */
-	boolean isFitToEnter(long now) {
-		return this.validUntil - now >= ttl().toNanos() / 4;
+		return TOLD.getAndSet(this, END_TOLD) == BEGINNING_TOLD;
 	}
 
 	/**
@@ -659,7 +373,7 @@ final class HeldLease implements LockHold, Holding {
 		long ttl = ttl().toNanos();
 		long enough = isToBeRenewed() ? ttl / 2 : ttl - ttl / 10;
 		return this.extension == null && !this.passingForbidden && this.timesPassed + 1 < LockStore.TOKENS_PER_GRANT
-				&& this.validUntil - now >= enough;
+				&& validUntil() - now >= enough;
 	}
 
 	boolean isAuxiliary() {
@@ -710,105 +424,10 @@ final class HeldLease implements LockHold, Holding {
 	}
 
 	/**
-	 * Record that the store has renewed the lease. A late answer does not revive a lease
-	 * whose validity has ended, as its holder may know of the loss.
-	 * @param sentAt when the command was sent
-	 * @param renewedFor the requested time to live
-	 * @param now the current time
-	 * @return whether the lease is held
-	 */
-	boolean confirm(long sentAt, Duration renewedFor, long now) {
-		if (!isHeld(now)) {
-			return false;
-		}
-		long end = endOfValidity(sentAt, renewedFor);
-		VALID_UNTIL.accumulateAndGet(this, end, (current, given) -> (given - current > 0) ? given : current);
-		return true;
-	}
-
-	/**
-	 * Record a renewal, as {@link #confirm} does. A renewal for less than the time to
-	 * live is the last one: the longest hold ends then.
-	 */
-	boolean confirmRenewal(long sentAt, Duration renewedFor, long now) {
-		if (renewedFor.compareTo(ttl()) < 0) {
-			this.renewing = false;
-		}
-		return confirm(sentAt, renewedFor, now);
-	}
-
-	/**
-	 * Count a renewal. Called by one thread at a time.
-	 */
-	@SuppressWarnings("NonAtomicVolatileUpdate")
-	void countRenewal() {
-		this.renewals++;
-	}
-
-	int renewals() {
-		return this.renewals;
-	}
-
-	boolean isExpired(long now) {
-		return now - this.validUntil >= 0;
-	}
-
-	/**
-	 * Return whether this lease can be trusted until its validity ends: this machine was
-	 * not suspended since the lease began, or the store has confirmed the lease since.
-	 */
-	boolean isTrusted(LockClock clock) {
-		return clock.hasRunSince(this.acquiredAt) || this.confirmedAfterGaps == (short) clock.gaps();
-	}
-
-	void confirmedAfterGaps(int gaps) {
-		this.confirmedAfterGaps = (short) gaps;
-	}
-
-	boolean isRenewing() {
-		return this.renewing;
-	}
-
-	/**
-	 * Return whether to renew now.
-	 */
-	boolean isRenewalDue(long now) {
-		return this.renewing && this.nextRenewal - now <= slack();
-	}
-
-	/**
-	 * Return how much earlier than planned a renewal may be, to share a command with
-	 * others.
-	 */
-	private long slack() {
-		return Math.min(renewalInterval() / 4, MAX_SLACK);
-	}
-
-	/**
-	 * Return the request that renews this lease, but not beyond its longest hold.
-	 */
-	LeaseRequest renewalRequest(long now) {
-		Duration maxHold = this.queueKey.maxHold();
-		if (maxHold == null || restOfMaxHold(maxHold, now) >= ttl().toNanos()) {
-			return this.request;
-		}
-		long rest = Math.max(restOfMaxHold(maxHold, now), Duration.ofMillis(1).toNanos());
-		return this.request.withTtl(Duration.ofNanos(rest));
-	}
-
-	/**
 	 * Return the request that keeps the lock for the rest of its shortest hold.
 	 */
 	LeaseRequest keepRequest(long now) {
-		return this.request.withTtl(Duration.ofNanos(Math.max(restOfMinHold(now), Duration.ofMillis(1).toNanos())));
-	}
-
-	/**
-	 * Return the request that renews this lease only for as long as it is trusted anyway.
-	 */
-	LeaseRequest checkRequest(long now) {
-		long rest = Math.max(this.validUntil - now, Duration.ofMillis(1).toNanos());
-		return this.request.withTtl(Duration.ofNanos(rest));
+		return request().withTtl(Duration.ofNanos(Math.max(restOfMinHold(now), Duration.ofMillis(1).toNanos())));
 	}
 
 	/**
@@ -817,66 +436,18 @@ final class HeldLease implements LockHold, Holding {
 	 */
 	LeaseRequest releaseRequest() {
 		Duration longest = this.extension;
-		return (longest != null) ? this.request.withTtl(longest) : this.request;
-	}
-
-	/**
-	 * Return whether the thread of the lease has ended without releasing it.
-	 */
-	boolean isOrphaned() {
-		Thread owner = this.thread;
-		return owner != null && !owner.isAlive();
-	}
-
-	/**
-	 * Let the lease end when its time to live is over.
-	 */
-	void stopRenewing() {
-		this.renewing = false;
-	}
-
-	/**
-	 * Plan the renewal after the one that is sent now. The schedule is absolute, so
-	 * delays do not add up.
-	 */
-	void planNextRenewal(long now) {
-		long next = this.nextRenewal + renewalInterval();
-		this.nextRenewal = (next - now > 0) ? next : now + renewalInterval();
-	}
-
-	/**
-	 * Plan to repeat a failed renewal after a twelfth to a sixth of the time to live, but
-	 * after a second at most.
-	 */
-	void planRetry(long now) {
-		this.nextRenewal = now + 2 * slack();
-	}
-
-	/**
-	 * Return when this lease has to be renewed, or ends.
-	 */
-	long nextAction() {
-		long end = this.validUntil;
-		return (this.renewing && this.nextRenewal - end < 0) ? this.nextRenewal : end;
+		return (longest != null) ? request().withTtl(longest) : request();
 	}
 
 	LockActivity.Hold describe(long now) {
-		Thread holder = this.thread;
+		Thread holder = thread();
 		return new LockActivity.Hold(key(), this.name, (holder != null) ? holder.getName() : null,
-				Duration.ofNanos(now - this.acquiredAt), remainingValidity(now), this.fencingToken, this.renewals);
-	}
-
-	LeaseRequest request() {
-		return this.request;
-	}
-
-	private long renewalInterval() {
-		return ttl().toNanos() / 3;
+				Duration.ofNanos(now - acquiredAt()), remainingValidity(now), this.fencingToken, renewals());
 	}
 
 	@Override
 	public String toString() {
-		Thread owner = this.thread;
+		Thread owner = thread();
 		return "'%s' (name '%s', fencing token %d, %s)".formatted(LockException.printable(key()), this.name,
 				this.fencingToken,
 				(owner != null) ? "thread '" + LockException.printable(owner.getName()) + "'" : "no thread");

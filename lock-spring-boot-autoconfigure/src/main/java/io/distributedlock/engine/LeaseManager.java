@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -20,11 +19,7 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.LockThreads;
 import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
-import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.internal.Futures;
-import io.distributedlock.internal.LockTimer;
-import io.distributedlock.internal.Warnings;
-import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.TokenUse;
 import org.apache.commons.logging.Log;
@@ -39,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * ends}: it passes to another thread of this JVM, or {@link #tellStore the store is told}
  * and hands the lock over.
  * <p>
- * Renewal and loss are up to the {@link LeaseWatch}.
+ * The {@link LeaseWatch} renews leases and declares them lost.
  */
 final class LeaseManager {
 
@@ -47,9 +42,7 @@ final class LeaseManager {
 
 	private static final CompletableFuture<Boolean> NOT_ASKED = CompletableFuture.completedFuture(true);
 
-	private final LockStore store;
-
-	private final LockSettings settings;
+	private final EngineServices services;
 
 	private final LockClock clock;
 
@@ -65,16 +58,6 @@ final class LeaseManager {
 
 	private final PendingWrites pendingWrites;
 
-	private final AsyncDeadlines deadlines;
-
-	private final Executor completions;
-
-	private final ListenerNotifier listeners;
-
-	private final StoreHealth health;
-
-	private final Warnings warnings;
-
 	/**
 	 * How many releases the store has not answered yet.
 	 */
@@ -87,33 +70,17 @@ final class LeaseManager {
 
 	private final TokenMaker tokenMaker;
 
-	/**
-	 * Create leases.
-	 * @param threadLeases the leases of each thread
-	 * @param transactionHooks the link to the transaction of each thread
-	 * @param completions runs the dependent stages of releases that did not block
-	 */
-	LeaseManager(LockStore store, LockSettings settings, LockTimer timer, LockClock clock, QueueRegistry queues,
-			LeaseWatch watch, BackgroundReleases backgroundReleases, ThreadLeases threadLeases,
-			TransactionHooks transactionHooks, PendingWrites pendingWrites, AsyncDeadlines deadlines,
-			Executor completions, ListenerNotifier listeners, StoreHealth health, Warnings warnings,
-			TokenMaker tokenMaker) {
+	LeaseManager(EngineServices services, QueueRegistry queues, LeaseWatch watch, BackgroundReleases backgroundReleases, ThreadLeases threadLeases, TransactionHooks transactionHooks, PendingWrites pendingWrites, TokenMaker tokenMaker) {
+		this.services = services;
 		this.tokenMaker = tokenMaker;
-		this.store = store;
-		this.settings = settings;
-		this.clock = clock;
+		this.clock = services.clock();
 		this.queues = queues;
 		this.watch = watch;
 		this.backgroundReleases = backgroundReleases;
 		this.threadLeases = threadLeases;
 		this.transactionHooks = transactionHooks;
 		this.pendingWrites = pendingWrites;
-		this.deadlines = deadlines;
-		this.completions = completions;
-		this.listeners = listeners;
-		this.health = health;
-		this.warnings = warnings;
-		this.backlog = new Backlog<>(timer, clock, LongConsumer::accept);
+		this.backlog = new Backlog<>(services.timer(), services.clock(), LongConsumer::accept);
 	}
 
 	/**
@@ -189,7 +156,7 @@ final class LeaseManager {
 	 * Run the callback of a holder that has lost its lease.
 	 */
 	void callBack(HeldLease lease, Runnable callback) {
-		this.completions.execute(() -> {
+		this.services.completions().execute(() -> {
 			try {
 				callback.run();
 			}
@@ -240,27 +207,15 @@ final class LeaseManager {
 	}
 
 	private RenewReply askForExtension(HeldLease lease, Duration ttl) {
-		CompletableFuture<List<RenewReply>> answer = this.watch
-			.renewOrLose(List.of(lease), List.of(lease.request().withTtl(ttl)))
-			.toCompletableFuture();
-		Duration timeout = Collections.max(List.of(this.settings.releaseTimeout(), this.settings.responseTimeout()));
-		try {
-			return answer.get(timeout.toNanos(), TimeUnit.NANOSECONDS).get(0);
-		}
-		catch (TimeoutException ex) {
-			throw notExtended(lease, "the store gave no reply within " + timeout, null);
-		}
-		catch (ExecutionException ex) {
-			Throwable cause = Futures.unwrapAll(ex);
-			if (cause instanceof LockException refused && !(refused instanceof LockStoreUnavailableException)) {
-				throw refused;
+		CompletionStage<List<RenewReply>> answer = this.watch.renewOrLose(List.of(lease), List.of(lease.request().withTtl(ttl)));
+		Duration timeout = Collections.max(List.of(this.services.settings().releaseTimeout(), this.services.settings().responseTimeout()));
+		return Futures.await(answer, timeout, (interrupt) -> new LockInterruptedException(lease.key()), (failure) -> {
+			if (failure instanceof TimeoutException) {
+				return notExtended(lease, "the store gave no reply within " + timeout, null);
 			}
-			throw notExtended(lease, Futures.reason(cause), cause);
-		}
-		catch (InterruptedException ex) {
-			Thread.currentThread().interrupt();
-			throw new LockInterruptedException(lease.key());
-		}
+			Throwable cause = Futures.unwrapAll(failure);
+			return (cause instanceof LockException refused && !(refused instanceof LockStoreUnavailableException)) ? refused : notExtended(lease, Futures.reason(cause), cause);
+		}).get(0);
 	}
 
 	private static LockStoreUnavailableException notExtended(HeldLease lease, String reason,
@@ -343,7 +298,7 @@ final class LeaseManager {
 	}
 
 	private CompletionStage<ReleaseOutcome> endAfter(CompletionStage<Void> writes, HeldLease lease) {
-		return writes.thenComposeAsync((written) -> endAsync(lease, true), this.completions);
+		return writes.thenComposeAsync((written) -> endAsync(lease, true), this.services.completions());
 	}
 
 	private CompletionStage<ReleaseOutcome> endAsync(HeldLease lease, boolean used) {
@@ -363,7 +318,7 @@ final class LeaseManager {
 			return sendRelease(lease, number);
 		}
 		CompletableFuture<ReleaseOutcome> outcome = new CompletableFuture<>();
-		this.backlog.add((later) -> sendRelease(lease, later).thenAcceptAsync(outcome::complete, this.completions));
+		this.backlog.add((later) -> sendRelease(lease, later).thenAcceptAsync(outcome::complete, this.services.completions()));
 		if (areStopped()) {
 			this.backlog.sendAll();
 		}
@@ -496,7 +451,7 @@ final class LeaseManager {
 			return NOT_ASKED;
 		}
 		CompletionStage<Boolean> call = (ending == Ending.KEPT) ? keep(lease)
-				: this.store.release(lease.releaseRequest());
+				: this.services.store().release(lease.releaseRequest());
 		CompletableFuture<Boolean> answer = call.toCompletableFuture();
 		if (answer.isDone() && !answer.isCompletedExceptionally()) {
 			warnIfEndedEarly(lease, ending, answer.join());
@@ -528,12 +483,12 @@ final class LeaseManager {
 
 	private CompletionStage<Boolean> keep(HeldLease lease) {
 		return lease.queueKey().isFinalWhenGranted() ? NOT_ASKED
-				: this.store.keep(lease.keepRequest(this.clock.nanoTime()));
+				: this.services.store().keep(lease.keepRequest(this.clock.nanoTime()));
 	}
 
 	private void warnIfEndedEarly(HeldLease lease, Ending ending, boolean held) {
 		if (!held && ending != Ending.LOST && ending != Ending.TRANSFERRED) {
-			this.warnings.warn(logger,
+			this.services.warnings().warn(logger,
 					"Lock %s had ended in the store before it was released. Others may have held it while its body still ran."
 						.formatted(lease),
 					"ended early " + lease.name());
@@ -544,12 +499,12 @@ final class LeaseManager {
 	 * Retry an unconfirmed release in the background.
 	 */
 	private void repeatInBackground(HeldLease lease, Ending ending, Throwable cause) {
-		this.health.failed(cause);
+		this.services.health().failed(cause);
 		long now = this.clock.nanoTime();
 		long rest = (ending == Ending.KEPT) ? lease.restOfMinHold(now) : 0;
 		this.backgroundReleases.release(lease.releaseRequest(), rest, false);
 		if (ending != Ending.LOST) {
-			this.warnings.warn(logger,
+			this.services.warnings().warn(logger,
 					"The release of lock %s is not confirmed, trying again in the background".formatted(lease),
 					"unconfirmed release", cause);
 		}
@@ -557,7 +512,7 @@ final class LeaseManager {
 
 	private boolean isToBeAwaited(HeldLease lease, Ending ending) {
 		// The next use of a lock token does not wait for this one, but is refused
-		return (this.settings.releaseMode() == ReleaseMode.SYNC || TokenUse.of(lease.request()) != null)
+		return (this.services.settings().releaseMode() == ReleaseMode.SYNC || TokenUse.of(lease.request()) != null)
 				&& (ending == Ending.RELEASED || ending == Ending.KEPT);
 	}
 
@@ -569,7 +524,7 @@ final class LeaseManager {
 		if (answer.isDone()) {
 			return;
 		}
-		long deadline = this.clock.nanoTime() + this.settings.releaseTimeout().toNanos();
+		long deadline = this.clock.nanoTime() + this.services.settings().releaseTimeout().toNanos();
 		boolean interrupted = false;
 		boolean waiting = true;
 		while (waiting) {
@@ -598,15 +553,9 @@ final class LeaseManager {
 		if (answer.isDone()) {
 			return CompletableFuture.completedFuture(report(lease, ending, answer));
 		}
-		CompletionStage<Boolean> stage = answer;
 		CompletableFuture<ReleaseOutcome> outcome = new CompletableFuture<>();
-		Runnable end = () -> this.completions.execute(() -> outcome.complete(report(lease, ending, answer)));
-		Deadline deadline = this.deadlines.add(this.clock.nanoTime() + this.settings.releaseTimeout().toNanos(), end);
-		stage.whenComplete((held, failure) -> {
-			if (this.deadlines.remove(deadline)) {
-				end.run();
-			}
-		});
+		Runnable end = () -> this.services.completions().execute(() -> outcome.complete(report(lease, ending, answer)));
+		this.services.deadlines().runAfter(answer, this.services.settings().releaseTimeout(), end);
 		return outcome;
 	}
 
@@ -618,7 +567,7 @@ final class LeaseManager {
 			// The listeners know about it
 			return ReleaseOutcome.LOST;
 		}
-		return this.listeners.ended(lease, (ending == Ending.RELEASED) ? ReleaseOutcome.UNCONFIRMED : ending.outcome);
+		return this.services.listeners().ended(lease, (ending == Ending.RELEASED) ? ReleaseOutcome.UNCONFIRMED : ending.outcome);
 	}
 
 	/**
@@ -630,9 +579,9 @@ final class LeaseManager {
 			answer.completeExceptionally(new TimeoutException());
 		}
 		if (!answer.isDone() || answer.isCompletedExceptionally()) {
-			return this.listeners.ended(lease, ReleaseOutcome.UNCONFIRMED);
+			return this.services.listeners().ended(lease, ReleaseOutcome.UNCONFIRMED);
 		}
-		return this.listeners.ended(lease, answer.join() ? ending.outcome : ReleaseOutcome.LOST);
+		return this.services.listeners().ended(lease, answer.join() ? ending.outcome : ReleaseOutcome.LOST);
 	}
 
 	/**

@@ -10,11 +10,8 @@ import java.util.function.Consumer;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
-import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Sweep;
-import io.distributedlock.internal.Warnings;
 import io.distributedlock.store.LeaseRequest;
-import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -70,7 +67,7 @@ final class LeaseWatch {
 
 	static final String NOT_THE_HOLDER = "the store no longer has it as the holder";
 
-	private final LockStore store;
+	private final EngineServices services;
 
 	private final BackgroundReleases releases;
 
@@ -79,12 +76,6 @@ final class LeaseWatch {
 	private final ContenderManager contenders;
 
 	private final LockClock clock;
-
-	private final ListenerNotifier listeners;
-
-	private final StoreHealth health;
-
-	private final Warnings warnings;
 
 	private final long longHold;
 
@@ -99,25 +90,16 @@ final class LeaseWatch {
 	 */
 	private volatile boolean failing;
 
-	/**
-	 * Create a watch.
-	 * @param queues the queues with all leases that are held
-	 * @param longHold how long a lock may be held without a warning, or null for no limit
-	 */
-	LeaseWatch(LockStore store, BackgroundReleases releases, QueueRegistry queues, ContenderManager contenders, LockTimer timer,
-			LockClock clock, ListenerNotifier listeners, StoreHealth health, Warnings warnings,
-			@Nullable Duration longHold) {
-		this.store = store;
+	LeaseWatch(EngineServices services, BackgroundReleases releases, QueueRegistry queues, ContenderManager contenders) {
+		this.services = services;
 		this.releases = releases;
 		this.queues = queues;
 		this.contenders = contenders;
-		this.clock = clock;
-		this.listeners = listeners;
-		this.health = health;
-		this.warnings = warnings;
+		this.clock = services.clock();
+		Duration longHold = services.settings().warnHeldLongerThan();
 		this.longHold = (longHold != null) ? longHold.toNanos() : Long.MAX_VALUE;
-		this.visitedAt = clock.nanoTime();
-		this.sweep = new Sweep(timer, clock::nanoTime, this::visitAll);
+		this.visitedAt = services.clock().nanoTime();
+		this.sweep = new Sweep(services.timer(), services.clock()::nanoTime, this::visitAll);
 	}
 
 	/**
@@ -173,7 +155,7 @@ final class LeaseWatch {
 			return false;
 		}
 		lease.stopRenewing();
-		this.warnings.warn(logger, "Not renewing lock %s: its thread has ended without releasing it".formatted(lease),
+		this.services.warnings().warn(logger, "Not renewing lock %s: its thread has ended without releasing it".formatted(lease),
 				"orphaned " + lease.name());
 		return true;
 	}
@@ -184,7 +166,7 @@ final class LeaseWatch {
 	private void warnOfLongHold(HeldLease lease, long now) {
 		long held = now - lease.acquiredAt();
 		if (held >= this.longHold && this.visitedAt - lease.acquiredAt() < this.longHold) {
-			this.warnings.warn(logger,
+			this.services.warnings().warn(logger,
 					("Lock %s has been held for %d ms, which is more than 'distributed-lock.warn-held-longer-than'. "
 							+ "Others cannot have it.")
 						.formatted(lease, Duration.ofNanos(held).toMillis()),
@@ -198,7 +180,7 @@ final class LeaseWatch {
 	 */
 	private void listen() {
 		try {
-			this.store.listen();
+			this.services.store().listen();
 		}
 		catch (LockStoreException ex) {
 			logger.debug("The store cannot listen at present", ex);
@@ -248,7 +230,7 @@ final class LeaseWatch {
 	private void renewed(HeldLease lease, Duration ttl, long sentAt) {
 		if (lease.confirmRenewal(sentAt, ttl, this.clock.nanoTime())) {
 			lease.countRenewal();
-			this.listeners.renewed(lease);
+			this.services.listeners().renewed(lease);
 		}
 		else {
 			lose(lease, "its renewal was confirmed too late");
@@ -268,14 +250,14 @@ final class LeaseWatch {
 		long now = this.clock.nanoTime();
 		lease.planRetry(now);
 		planVisit(lease, now);
-		this.listeners.renewalFailed(lease, failure);
+		this.services.listeners().renewalFailed(lease, failure);
 	}
 
 	private void reportFailedRenewals(long count, Throwable failure) {
 		this.failing = true;
-		this.warnings.warn(logger, "Could not renew %d lock(s), trying again until they run out".formatted(count),
+		this.services.warnings().warn(logger, "Could not renew %d lock(s), trying again until they run out".formatted(count),
 				"renewal", failure);
-		this.health.failed(failure);
+		this.services.health().failed(failure);
 	}
 
 	/**
@@ -287,7 +269,7 @@ final class LeaseWatch {
 	 * would last for its whole time to live. So the store is told of the release again.
 	 */
 	CompletionStage<List<RenewReply>> renewOrLose(List<HeldLease> batch, List<LeaseRequest> requests) {
-		return this.store.renew(requests).whenComplete((replies, failure) -> {
+		return this.services.store().renew(requests).whenComplete((replies, failure) -> {
 			for (int i = 0; i < batch.size(); i++) {
 				HeldLease lease = batch.get(i);
 				HeldLease last = lease.latest();
@@ -373,7 +355,7 @@ final class LeaseWatch {
 	}
 
 	private void reportLoss(HeldLease lease, String reason) {
-		this.warnings.warn(logger,
+		this.services.warnings().warn(logger,
 				"Lost lock %s: %s. Others may hold it while its body still runs.".formatted(lease, reason),
 				"lost " + lease.name());
 		try {
@@ -384,7 +366,7 @@ final class LeaseWatch {
 			// Other leases still have to be renewed
 			logger.error("Could not handle the loss of lock %s".formatted(lease), ex);
 		}
-		this.listeners.lost(lease, reason);
+		this.services.listeners().lost(lease, reason);
 	}
 
 	// Checks of leases that are in doubt
@@ -408,8 +390,8 @@ final class LeaseWatch {
 		if (request == null) {
 			return;
 		}
-		List<LeaseRequest> question = List.of(request.withTtl(NOT_RENEWED));
-		this.store.renew(question).whenComplete((replies, failure) -> {
+		List<LeaseRequest> check = List.of(request.withTtl(NOT_RENEWED));
+		this.services.store().renew(check).whenComplete((replies, failure) -> {
 			if (failure == null && replies.get(0) == RenewReply.LOST) {
 				loseOwner(queueKey, owner, reason);
 			}

@@ -40,21 +40,9 @@ final class LockEngine implements StoreListener {
 
 	private static final Log logger = LogFactory.getLog(LockEngine.class);
 
-	private final LockStore store;
-
-	private final LockSettings settings;
-
-	private final LockClock clock;
-
-	private final OwnerIds ownerIds;
+	private final EngineServices services;
 
 	private final LockTimer timer = new LockTimer("distributed-lock-timer");
-
-	private final Warnings warnings = new Warnings(this.timer);
-
-	private final StoreHealth health;
-
-	private final AsyncDeadlines deadlines;
 
 	private final BackgroundReleases backgroundReleases;
 
@@ -92,44 +80,33 @@ final class LockEngine implements StoreListener {
 	LockEngine(LockStore store, LockSettings settings, LockClock clock, ThreadLeases threadLeases,
 			TransactionHooks transactionHooks, PendingWrites pendingWrites, List<LockListener> listeners,
 			Executor completions) {
-		this.store = store;
-		this.settings = settings;
-		this.clock = clock;
-		this.ownerIds = new OwnerIds(settings.application());
-		this.deadlines = new AsyncDeadlines(this.timer, this.clock);
-		ListenerNotifier all = new ListenerNotifier(listeners, this.clock, this.warnings);
-		this.health = new StoreHealth(this.timer, this.clock, all, this::probe, settings.responseTimeout().toNanos());
-		this.backgroundReleases = new BackgroundReleases(store, this.timer, this.clock, this.health, this.warnings,
-				settings.responseTimeout());
-		this.contenders = new ContenderManager(store, this.backgroundReleases, this.timer, clock, this.ownerIds,
-				this.health, this::waits);
+		OwnerIds ownerIds = new OwnerIds(settings.application());
+		Warnings warnings = new Warnings(this.timer);
+		ListenerNotifier notifier = new ListenerNotifier(listeners, clock, warnings);
+		StoreHealth health = new StoreHealth(this.timer, clock, notifier, this::probe, settings.responseTimeout().toNanos());
+		this.services = new EngineServices(store, settings, clock, this.timer, new AsyncDeadlines(this.timer, clock), completions, ownerIds, notifier, health, warnings);
+		this.backgroundReleases = new BackgroundReleases(this.services);
+		this.contenders = new ContenderManager(this.services, this.backgroundReleases, this::waits);
 		this.queues = new QueueRegistry(this.contenders, clock, settings.localHandovers(), this.watchers);
-		this.watch = new LeaseWatch(store, this.backgroundReleases, this.queues, this.contenders, this.timer, clock,
-				all, this.health, this.warnings, settings.warnHeldLongerThan());
-		this.leases = new LeaseManager(store, settings, this.timer, clock, this.queues, this.watch, this.backgroundReleases,
-				threadLeases, transactionHooks, pendingWrites, this.deadlines, completions, all, this.health,
-				this.warnings, (entry, ttl, label) -> tokens().create(entry, ttl, label));
-		LockView view = new EngineView(this.ownerIds.instance(), store, clock, this.queues, this.watch, threadLeases,
-				new Refusals(settings, clock, this.queues, this.health));
-		this.view = view;
-		CallerNotes notes = new CallerNotes(view, store.notes(), this.timer);
-		this.callers = new CallerLookup(view, store, notes, settings.responseTimeout());
+		this.watch = new LeaseWatch(this.services, this.backgroundReleases, this.queues, this.contenders);
+		this.leases = new LeaseManager(this.services, this.queues, this.watch, this.backgroundReleases, threadLeases, transactionHooks, pendingWrites, (entry, ttl, label) -> tokens().create(entry, ttl, label));
+		this.view = new EngineView(this.services, this.queues, this.watch, threadLeases);
+		CallerNotes notes = new CallerNotes(this.view, store.notes(), this.timer);
+		this.callers = new CallerLookup(this.view, store, notes, settings.responseTimeout());
 		this.watchers.add(notes);
 		// Before the pool's watcher, so that the survivor of a deadlock goes first
 		if (settings.deadlockDetection()) {
 			this.watchers
-				.add(new NestedWaits(view, store.notes(), this.timer, settings.responseTimeout(), this.warnings));
+				.add(new NestedWaits(this.view, store.notes(), this.timer, settings.responseTimeout(), warnings));
 		}
 		if (transactionHooks instanceof ThreadConnections connections) {
-			this.watchers.add(new PoolStalls(view, connections, this.warnings));
+			this.watchers.add(new PoolStalls(this.view, connections, warnings));
 		}
-		this.waits = new WaitManager(settings, clock, this.queues, this.contenders, this.leases, this.watch, this.watchers,
-				this.timer, this.deadlines, all, this.health, this.warnings, completions);
-		this.tokens = new LockTokenManager(store, settings, clock, this.ownerIds, threadLeases, transactionHooks,
-				this.backgroundReleases, this.watch, this.waits);
+		this.waits = new WaitManager(this.services, this.queues, this.contenders, this.leases, this.watch, this.watchers);
+		this.tokens = new LockTokenManager(this.services, threadLeases, transactionHooks, this.backgroundReleases, this.watch, this.waits);
 		this.reentrancy = new Reentrancy(threadLeases, this.leases, clock);
 		this.lastHolders = new LastHolders(this.queues, this.watch, this.waits);
-		this.freeLocks = new FreeLocks(this.waits, this.deadlines, clock, completions, settings.responseTimeout());
+		this.freeLocks = new FreeLocks(this.services, this.waits);
 	}
 
 	void addWatcher(Function<LockView, WaitWatcher> factory) {
@@ -140,12 +117,12 @@ final class LockEngine implements StoreListener {
 	 * Return the name of this instance, with which its owner tokens begin.
 	 */
 	String instance() {
-		return this.ownerIds.instance();
+		return this.services.ownerIds().instance();
 	}
 
 	@Override
 	public Duration responseTimeout() {
-		return this.settings.responseTimeout();
+		return this.services.settings().responseTimeout();
 	}
 
 	@Override
@@ -172,7 +149,7 @@ final class LockEngine implements StoreListener {
 	 */
 	void storeFailedToStart(Throwable failure) {
 		if (failure instanceof LockStoreUnavailableException unavailable) {
-			this.health.callerFailed(unavailable);
+			this.services.health().callerFailed(unavailable);
 		}
 		else {
 			logger.warn("No lock can be acquired: " + failure.getMessage());
@@ -185,10 +162,10 @@ final class LockEngine implements StoreListener {
 	 * @return a stage that fails if they cannot
 	 */
 	CompletionStage<Void> probe() {
-		LeaseRequest request = new LeaseRequest("distributed-lock-probe:" + instance(), this.ownerIds.next(),
-				this.settings.ttl());
-		return this.store.acquire(request, false)
-			.thenCompose((reply) -> this.store.release(request))
+		LeaseRequest request = new LeaseRequest("distributed-lock-probe:" + instance(), this.services.ownerIds().next(),
+				this.services.settings().ttl());
+		LockStore store = this.services.store();
+return store.acquire(request, false).thenCompose((reply) -> store.release(request))
 			.<Void>thenApply((released) -> null)
 			.whenComplete((ignored, failure) -> {
 				if (failure != null) {
@@ -202,7 +179,7 @@ final class LockEngine implements StoreListener {
 	 * @param limit the most holders, and the most waiters, to describe
 	 */
 	LockActivity activity(int limit) {
-		long now = this.clock.nanoTime();
+		long now = this.services.clock().nanoTime();
 		List<HeldLease> held = this.queues.leases();
 		List<Waiter> waiters = this.queues.waiters();
 		List<LockActivity.Hold> holds = held.stream()
@@ -215,7 +192,7 @@ final class LockEngine implements StoreListener {
 			.limit(limit)
 			.map((waiter) -> waiter.describe(now))
 			.toList();
-		return new LockActivity(holds, held.size(), waits, waiters.size(), this.health.failure());
+		return new LockActivity(holds, held.size(), waits, waiters.size(), this.services.health().failure());
 	}
 
 	@Nullable String ownerOf(LockLease lease) {
@@ -223,7 +200,7 @@ final class LockEngine implements StoreListener {
 	}
 
 	boolean isToBeKept(LockLease lease) {
-		return find(lease).filter((held) -> held.restOfMinHold(this.clock.nanoTime()) > 0).isPresent();
+		return find(lease).filter((held) -> held.restOfMinHold(this.services.clock().nanoTime()) > 0).isPresent();
 	}
 
 	private Optional<HeldLease> find(LockLease lease) {
@@ -268,7 +245,7 @@ final class LockEngine implements StoreListener {
 	@Nullable String holderMethod(Waiter waiter) {
 		SeenHolder holder = waiter.seenHolder();
 		return (holder != null) ? this.callers.holderMethod(waiter, holder.owner(),
-				holder.heldForAt(this.clock.nanoTime()), waiter.refusal() == null) : null;
+				holder.heldForAt(this.services.clock().nanoTime()), waiter.refusal() == null) : null;
 	}
 
 	WaitManager waits() {
@@ -284,7 +261,7 @@ final class LockEngine implements StoreListener {
 		this.waits.close();
 		this.watchers.stop();
 		this.lastHolders.abandon();
-		long timeout = this.settings.releaseTimeout().toNanos();
+		long timeout = this.services.settings().releaseTimeout().toNanos();
 		long deadline = System.nanoTime() + timeout;
 		try {
 			this.leases.releaseAll().get(2 * timeout, TimeUnit.NANOSECONDS);
@@ -298,9 +275,9 @@ final class LockEngine implements StoreListener {
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 		}
-		this.warnings.summarize();
+		this.services.warnings().summarize();
 		this.timer.stop();
-		this.deadlines.runAll();
+		this.services.deadlines().runAll();
 	}
 
 	/**

@@ -176,7 +176,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	@Override
 	public Optional<LockLease> tryAcquire(LockSpec spec) {
-		if (LockSpec.MAX_DURATION.equals(spec.waitTime())) {
+		if (Waiter.waitsWithoutLimit(spec)) {
 			// A caller that waits without a limit, as in Lock.lock(), would only try
 			// again, so it gets the exception of a deadlock
 			return Optional.ofNullable(this.blocking.acquire(spec, false));

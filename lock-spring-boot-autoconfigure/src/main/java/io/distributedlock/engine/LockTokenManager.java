@@ -4,8 +4,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 
@@ -26,7 +24,6 @@ import io.distributedlock.internal.Futures;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
-import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.TokenOwner;
 import io.distributedlock.store.TokenUse;
@@ -54,13 +51,9 @@ final class LockTokenManager {
 	 */
 	private static final long SLOW_POLL_INTERVAL = Duration.ofMillis(50).toNanos();
 
-	private final LockStore store;
-
-	private final LockSettings settings;
+	private final EngineServices services;
 
 	private final LockClock clock;
-
-	private final OwnerIds ownerIds;
 
 	private final ThreadLeases threadLeases;
 
@@ -72,13 +65,9 @@ final class LockTokenManager {
 
 	private final WaitManager waits;
 
-	LockTokenManager(LockStore store, LockSettings settings, LockClock clock, OwnerIds ownerIds,
-			ThreadLeases threadLeases, TransactionHooks transactionHooks, BackgroundReleases releases, LeaseWatch watch,
-			WaitManager waits) {
-		this.store = store;
-		this.settings = settings;
-		this.clock = clock;
-		this.ownerIds = ownerIds;
+	LockTokenManager(EngineServices services, ThreadLeases threadLeases, TransactionHooks transactionHooks, BackgroundReleases releases, LeaseWatch watch, WaitManager waits) {
+		this.services = services;
+		this.clock = services.clock();
 		this.threadLeases = threadLeases;
 		this.transactionHooks = transactionHooks;
 		this.releases = releases;
@@ -149,7 +138,7 @@ final class LockTokenManager {
 		lease.forbidPassing();
 		lease.setTransferred(true);
 		try {
-			transferred = this.store.transfer(lease.request().withTtl(ttl), owner.text());
+			transferred = this.services.store().transfer(lease.request().withTtl(ttl), owner.text());
 		}
 		catch (RuntimeException ex) {
 			// The store has refused before it changed anything
@@ -157,7 +146,7 @@ final class LockTokenManager {
 			this.watch.loseIfForgotten(lease);
 			throw ex;
 		}
-		// The renewal prolongs the fence, which shows since when the lock is held
+		// The renewal prolongs the counter key, which shows since when the lock is held
 		if (!await(lease.key(), transferred) || !renew(lease.key(), owner.requests(lease.key(), ttl))) {
 			throw new LockLostException(lease.key(),
 					"Lock '%s' was lost before it became a lock token. Acquire it again.".formatted(lease.key()));
@@ -182,7 +171,7 @@ final class LockTokenManager {
 		refuseToBlock(spec.key());
 		TokenUse own = ownUse(stored, token);
 		TokenOwner owner = (own != null) ? own.owner()
-				: TokenOwner.parse(await(spec.key(), this.store.inspect(stored.key())).holder());
+				: TokenOwner.parse(await(spec.key(), this.services.store().inspect(stored.key())).holder());
 		return (owner != null && owner.isOf(token, stored.key()) && !owner.formerKeys().contains(spec.key())) ? stored
 				: spec;
 	}
@@ -223,16 +212,16 @@ final class LockTokenManager {
 		String key = wanted.key();
 		refuseToBlock(key);
 		long startedAt = this.clock.nanoTime();
-		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
+		TokenOwner owner = ownerOf(await(key, this.services.store().inspect(key)), token);
 		LockSpec spec = KeySpellings.add(wanted.withMinHold(null),
 				owner.formerKeys().stream().filter((other) -> !other.equals(key)).toList());
-		Duration ttl = QueueKey.of(spec, this.settings).ttl();
+		Duration ttl = QueueKey.of(spec, this.services.settings()).ttl();
 		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", waitTime);
 		LeaseRequest request = useKey;
 		try {
 			// Again, as another use may have extended the token since
 			long sentAt = this.clock.nanoTime();
-			LockState state = await(key, this.store.inspect(key));
+			LockState state = await(key, this.services.store().inspect(key));
 			ownerOf(state, token);
 			request = new TokenUse(owner, sentAt + state.remaining().toNanos(), this.clock::nanoTime).request(key,
 					useKey.owner(), ttl);
@@ -252,7 +241,7 @@ final class LockTokenManager {
 		String key = spec.key();
 		LockSpec.checkTtl(ttl);
 		refuseToBlock(key);
-		QueueKey options = QueueKey.of(spec, this.settings);
+		QueueKey options = QueueKey.of(spec, this.services.settings());
 		Duration maxHold = options.maxHold();
 		Assert.isTrue(maxHold == null || ttl.compareTo(maxHold) <= 0,
 				() -> "'ttl' must not be longer than 'maxHold' (%s) but is %s".formatted(maxHold, ttl));
@@ -263,7 +252,7 @@ final class LockTokenManager {
 			own.extendedTo(end);
 			return;
 		}
-		TokenOwner owner = ownerOf(await(key, this.store.inspect(key)), token);
+		TokenOwner owner = ownerOf(await(key, this.services.store().inspect(key)), token);
 		// A client that saves while it extends must not conclude that it has lost the
 		// lock
 		LeaseRequest useKey = takeUseKey(key, owner, options.ttl(), EXTENDING, waitTime(spec));
@@ -295,7 +284,7 @@ final class LockTokenManager {
 	}
 
 	private Duration waitTime(LockSpec spec) {
-		return Objects.requireNonNullElse(spec.waitTime(), this.settings.waitTime());
+		return Objects.requireNonNullElse(spec.waitTime(), this.services.settings().waitTime());
 	}
 
 	private static TokenUse useOf(LeaseHandle entry) {
@@ -321,11 +310,11 @@ final class LockTokenManager {
 	 * @param waitTime how long to wait for a use that is more than an extension
 	 */
 	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose, Duration waitTime) {
-		LeaseRequest request = new LeaseRequest(owner.useKey(), this.ownerIds.next() + purpose, ttl);
+		LeaseRequest request = new LeaseRequest(owner.useKey(), this.services.ownerIds().next() + purpose, ttl);
 		long startedAt = this.clock.nanoTime();
 		try {
 			while (true) {
-				AcquireReply reply = await(key, this.store.acquire(request, false));
+				AcquireReply reply = await(key, this.services.store().acquire(request, false));
 				if (!(reply instanceof AcquireReply.Busy busy)) {
 					Assert.state(reply instanceof AcquireReply.Granted, "A failed request must fail its stage");
 					return request;
@@ -334,7 +323,7 @@ final class LockTokenManager {
 				// A quorum names the owner itself if it has granted an earlier request
 				boolean brief = busy.holder().endsWith(EXTENDING) || busy.holder().equals(request.owner());
 				if (waited.compareTo(waitTime) >= 0
-						&& (!brief || waited.compareTo(this.settings.responseTimeout()) > 0)) {
+						&& (!brief || waited.compareTo(this.services.settings().responseTimeout()) > 0)) {
 					throw inUse(key, owner, busy, waited);
 				}
 				LockSupport.parkNanos(brief ? POLL_INTERVAL : SLOW_POLL_INTERVAL);
@@ -360,7 +349,7 @@ final class LockTokenManager {
 	// The store is asked
 
 	private boolean renew(String key, List<LeaseRequest> requests) {
-		RenewReply reply = RenewReply.ofAll(await(key, this.store.renew(requests)));
+		RenewReply reply = RenewReply.ofAll(await(key, this.services.store().renew(requests)));
 		if (reply == RenewReply.UNKNOWN) {
 			throw unavailable(key, "the store cannot tell who holds the lock", null);
 		}
@@ -368,25 +357,17 @@ final class LockTokenManager {
 	}
 
 	private <T> T await(String key, CompletionStage<T> reply) {
-		Duration timeout = this.settings.responseTimeout();
-		try {
-			return reply.toCompletableFuture().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
-		}
-		catch (TimeoutException ex) {
-			throw unavailable(key, "the store gave no reply within " + timeout, null);
-		}
-		catch (ExecutionException ex) {
-			Throwable cause = Futures.unwrapAll(ex);
-			if (cause instanceof LockStoreUnavailableException) {
-				throw unavailable(key, Futures.reason(cause), cause);
+		Duration timeout = this.services.settings().responseTimeout();
+		return Futures.await(reply, timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
+			if (failure instanceof TimeoutException) {
+				return unavailable(key, "the store gave no reply within " + timeout, null);
 			}
-			throw new LockStoreException(
-					"The store has refused the lock token of '%s': %s".formatted(key, Futures.reason(cause)), cause);
-		}
-		catch (InterruptedException ex) {
-			Thread.currentThread().interrupt();
-			throw new LockInterruptedException(key);
-		}
+			Throwable cause = Futures.unwrapAll(failure);
+			if (cause instanceof LockStoreUnavailableException) {
+				return unavailable(key, Futures.reason(cause), cause);
+			}
+			return new LockStoreException("The store has refused the lock token of '%s': %s".formatted(key, Futures.reason(cause)), cause);
+		});
 	}
 
 	private static LockStoreUnavailableException unavailable(String key, String reason, @Nullable Throwable cause) {

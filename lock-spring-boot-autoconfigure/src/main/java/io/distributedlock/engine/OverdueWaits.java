@@ -3,6 +3,7 @@ package io.distributedlock.engine;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Predicate;
 
 import io.distributedlock.LockException;
 import io.distributedlock.LockNotReplicatedException;
@@ -11,7 +12,7 @@ import io.distributedlock.engine.Waiter.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a wait ends once its wait time is over. The store is asked a last time, and its
+ * Ends the waits whose wait time is over. The store is asked a last time, and its
  * reply decides. If there is none within {@code distributed-lock.response-timeout}, the
  * store counts as unavailable. Under overload, a caller is told so before it waits.
  */
@@ -34,7 +35,7 @@ final class OverdueWaits {
 	 */
 	private static final long REACHABLE_WITHIN = Duration.ofSeconds(2).toNanos();
 
-	private final LockSettings settings;
+	private final EngineServices services;
 
 	private final LockClock clock;
 
@@ -44,13 +45,12 @@ final class OverdueWaits {
 
 	private final StoreHealth health;
 
-	OverdueWaits(LockSettings settings, LockClock clock, QueueRegistry queues, ContenderManager contenders,
-			StoreHealth health) {
-		this.settings = settings;
-		this.clock = clock;
+	OverdueWaits(EngineServices services, QueueRegistry queues, ContenderManager contenders) {
+		this.services = services;
+		this.clock = services.clock();
 		this.queues = queues;
 		this.contenders = contenders;
-		this.health = health;
+		this.health = services.health();
 	}
 
 	/**
@@ -60,7 +60,7 @@ final class OverdueWaits {
 	 */
 	boolean refuseIfOverloaded(Waiter waiter) {
 		long now = waiter.startedAt();
-		long patience = Math.max(waiter.remaining(now), this.settings.responseTimeout().toNanos());
+		long patience = Math.max(waiter.remaining(now), this.services.settings().responseTimeout().toNanos());
 		if (!this.contenders.areBehindBy(patience / 5, now) || !waiter.claim()) {
 			return false;
 		}
@@ -84,15 +84,8 @@ final class OverdueWaits {
 	 */
 	void questionEnded(Contender contender) {
 		long now = this.clock.nanoTime();
-		List<Waiter> overdue = this.queues
-			.takeOut(
-					contender.queueKey(), (
-							queue) -> (contender.waiter() != null)
-									? queue
-										.claimOverdue(now,
-												(waiter) -> isAnsweredBy(waiter, contender)
-														&& isEndedByAnswer(waiter, contender, now))
-									: List.<Waiter>of());
+		Predicate<Waiter> isEnded = (waiter) -> isAnsweredBy(waiter, contender) && isEndedByAnswer(waiter, contender, now);
+		List<Waiter> overdue = this.queues.takeOut(contender.queueKey(), (queue) -> (contender.waiter() != null) ? queue.claimOverdue(now, isEnded) : List.<Waiter>of());
 		overdue.forEach((waiter) -> endWithLatestAnswer(waiter, contender));
 	}
 
@@ -135,7 +128,7 @@ final class OverdueWaits {
 	 */
 	void beginNextPhase(Waiter waiter) {
 		long now = this.clock.nanoTime();
-		long responseTimeout = this.settings.responseTimeout().toNanos();
+		long responseTimeout = this.services.settings().responseTimeout().toNanos();
 		Phase ended = waiter.phase();
 		long timeoutStart = (ended == Phase.WAIT_TIME) ? askLastTime(waiter) : now;
 		if (ended != Phase.LATE_ANSWER && isLate(waiter, now)) {
@@ -187,7 +180,7 @@ final class OverdueWaits {
 		}
 		long age = now - contender.askedAt(now);
 		// A long time in the backlog is no sign of a pause
-		return now - (contender.isHeldBack() ? Math.min(age, this.settings.responseTimeout().toNanos()) : age);
+		return now - (contender.isHeldBack() ? Math.min(age, this.services.settings().responseTimeout().toNanos()) : age);
 	}
 
 	private boolean isHeldHere(Waiter waiter, long now) {

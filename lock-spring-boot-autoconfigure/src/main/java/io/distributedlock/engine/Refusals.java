@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.watch.Obstacle;
@@ -29,19 +28,16 @@ final class Refusals {
 
 	private static final Set<Obstacle> ANY_OBSTACLE = Set.of(Obstacle.values());
 
-	private final @Nullable Integer defaultLimit;
-
-	private final LockClock clock;
+	private final EngineServices services;
 
 	private final QueueRegistry queues;
 
 	private final StoreHealth health;
 
-	Refusals(LockSettings settings, LockClock clock, QueueRegistry queues, StoreHealth health) {
-		this.defaultLimit = settings.maxWaiters();
-		this.clock = clock;
+	Refusals(EngineServices services, QueueRegistry queues) {
+		this.services = services;
 		this.queues = queues;
-		this.health = health;
+		this.health = services.health();
 	}
 
 	/**
@@ -67,10 +63,9 @@ final class Refusals {
 	}
 
 	private @Nullable Integer limitOf(Waiter waiter) {
-		LockSpec spec = waiter.spec();
+		Integer own = waiter.spec().maxWaiters();
 		// Lock.lock() cannot report a busy lock, so it would only try again
-		boolean endless = waiter.thread() != null && LockSpec.MAX_DURATION.equals(spec.waitTime());
-		return (spec.maxWaiters() != null || endless) ? spec.maxWaiters() : this.defaultLimit;
+		return (own != null || waiter.blocksWithoutLimit()) ? own : this.services.settings().maxWaiters();
 	}
 
 	/**
@@ -105,7 +100,7 @@ final class Refusals {
 	 * @return the obstacle, or null if this call has not ended the wait
 	 */
 	@Nullable Obstacle refuse(Waiter waiter, String reason, Set<Obstacle> obstacles, boolean urgent) {
-		long now = this.clock.nanoTime();
+		long now = this.services.clock().nanoTime();
 		LockStoreException outage = this.health.failure();
 		SeenHolder holder = this.queues.holder(waiter, now);
 		Optional<Obstacle> verdict = this.queues.takeOut(waiter.queueKey(), (queue) -> {

@@ -20,9 +20,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
-import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Sweep;
-import io.distributedlock.internal.Warnings;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.watch.WaitWatcher;
 import org.apache.commons.logging.Log;
@@ -30,13 +28,13 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How callers wait for a lock, and how each wait ends. A waiter joins its
+ * Lets callers wait for a lock, and ends their waits. A waiter joins its
  * {@link LocalQueue}, whose {@link Contender} asks the store. The wait ends when:
  * <ul>
  * <li>the store has {@link #granted} the lock, or another thread of this JVM passes its
  * lease on in {@link LeaseManager};
  * <li>the wait time is over, which is the {@code waitTime} of the lock or else
- * {@code distributed-lock.wait-time}, 5 seconds by default. {@link OverdueWaits} decide
+ * {@code distributed-lock.wait-time}, 5 seconds by default. {@link OverdueWaits} decides
  * how it ends;
  * <li>one of the {@link Watchers} makes the caller give way;
  * <li>the store has {@link #refused} the request, the caller cancels, or the engine
@@ -50,7 +48,7 @@ final class WaitManager implements ContenderManager.Listener {
 	private static final Log logger = LogFactory.getLog(WaitManager.class);
 
 	/**
-	 * How long the store may take to grant a lock before the watchers meet its caller.
+	 * The delay before the {@link WaitWatcher}s are notified of a caller that is alone in its queue. The store grants a free lock sooner.
 	 */
 	private static final long WATCH_DELAY = Duration.ofMillis(20).toNanos();
 
@@ -58,7 +56,7 @@ final class WaitManager implements ContenderManager.Listener {
 
 	private static final int SAFE_WAITERS = HeapLimits.OF_JVM.safeWaiters();
 
-	private final LockSettings settings;
+	private final EngineServices services;
 
 	private final LockClock clock;
 
@@ -78,14 +76,6 @@ final class WaitManager implements ContenderManager.Listener {
 
 	private final Sweep sweep;
 
-	private final AsyncDeadlines deadlines;
-
-	private final ListenerNotifier listeners;
-
-	private final Warnings warnings;
-
-	private final Executor completions;
-
 	/**
 	 * Completes the waits that end without the lock. Under overload, a grant would queue
 	 * behind thousands of them while its lock stands idle.
@@ -94,23 +84,17 @@ final class WaitManager implements ContenderManager.Listener {
 
 	private final AtomicInteger ownQueues = new AtomicInteger();
 
-	WaitManager(LockSettings settings, LockClock clock, QueueRegistry queues, ContenderManager contenders, LeaseManager leases,
-			LeaseWatch watch, Watchers watchers, LockTimer timer, AsyncDeadlines deadlines, ListenerNotifier listeners,
-			StoreHealth health, Warnings warnings, Executor completions) {
-		this.settings = settings;
-		this.clock = clock;
+	WaitManager(EngineServices services, QueueRegistry queues, ContenderManager contenders, LeaseManager leases, LeaseWatch watch, Watchers watchers) {
+		this.services = services;
+		this.clock = services.clock();
 		this.queues = queues;
 		this.contenders = contenders;
-		this.overdue = new OverdueWaits(settings, clock, queues, contenders, health);
-		this.refusals = new Refusals(settings, clock, queues, health);
+		this.overdue = new OverdueWaits(services, queues, contenders);
+		this.refusals = new Refusals(services, queues);
 		this.leases = leases;
 		this.watch = watch;
 		this.watchers = watchers;
-		this.sweep = new Sweep(timer, clock::nanoTime, watchers::sweep);
-		this.deadlines = deadlines;
-		this.listeners = listeners;
-		this.warnings = warnings;
-		this.completions = completions;
+		this.sweep = new Sweep(services.timer(), services.clock()::nanoTime, watchers::sweep);
 	}
 
 	// The caller waits
@@ -123,8 +107,8 @@ final class WaitManager implements ContenderManager.Listener {
 		if (this.queues.isClosed()) {
 			throw new LockClosedException(spec.key());
 		}
-		Duration waitTime = (spec.waitTime() != null) ? spec.waitTime() : this.settings.waitTime();
-		QueueKey queueKey = QueueKey.of(spec, this.settings);
+		Duration waitTime = (spec.waitTime() != null) ? spec.waitTime() : this.services.settings().waitTime();
+		QueueKey queueKey = QueueKey.of(spec, this.services.settings());
 		long now = this.clock.nanoTime();
 		if (!waitTime.isZero()) {
 			return new Waiter(queueKey, spec, thread, now, waitTime.toNanos());
@@ -160,12 +144,12 @@ final class WaitManager implements ContenderManager.Listener {
 	}
 
 	private @Nullable LeaseHandle awaitOnce(Waiter waiter) {
-		this.listeners.acquiring(waiter);
+		this.services.listeners().acquiring(waiter);
 		try {
 			blockUntilEnded(waiter);
 		}
 		catch (LockException ex) {
-			this.listeners.notAcquired(waiter, ex);
+			this.services.listeners().notAcquired(waiter, ex);
 			throw ex;
 		}
 		HeldLease lease = outcome(waiter);
@@ -209,7 +193,7 @@ final class WaitManager implements ContenderManager.Listener {
 	 */
 	<T> void awaitAsync(LockSpec spec, WaitingFuture<T> future) {
 		Waiter waiter = create(spec, null);
-		this.listeners.acquiring(waiter);
+		this.services.listeners().acquiring(waiter);
 		queueUp(waiter);
 		if (waiter.isDone()) {
 			complete(future, waiter);
@@ -220,7 +204,7 @@ final class WaitManager implements ContenderManager.Listener {
 		waiter.whenEnded(() -> {
 			cancelPhaseEnd(future);
 			boolean granted = waiter.isDone() && !waiter.isCompletedExceptionally() && waiter.join() != null;
-			(granted ? this.completions : this.failureExecutor).execute(() -> complete(future, waiter));
+			(granted ? this.services.completions() : this.failureExecutor).execute(() -> complete(future, waiter));
 		});
 		if (waiter.isOverdue(this.clock.nanoTime())) {
 			this.overdue.beginNextPhase(waiter);
@@ -233,7 +217,7 @@ final class WaitManager implements ContenderManager.Listener {
 	 */
 	private void planPhaseEnd(Waiter waiter, WaitingFuture<?> future) {
 		if (!waiter.isClaimed()) {
-			future.setPhaseEnd(this.deadlines.add(waiter.phaseEnd(), () -> {
+			future.setPhaseEnd(this.services.deadlines().add(waiter.phaseEnd(), () -> {
 				if (!waiter.isClaimed()) {
 					this.overdue.beginNextPhase(waiter);
 					planPhaseEnd(waiter, future);
@@ -248,7 +232,7 @@ final class WaitManager implements ContenderManager.Listener {
 	private void cancelPhaseEnd(WaitingFuture<?> future) {
 		Deadline planned = future.phaseEnd();
 		if (planned != null) {
-			this.deadlines.remove(planned);
+			this.services.deadlines().remove(planned);
 		}
 	}
 
@@ -273,8 +257,8 @@ final class WaitManager implements ContenderManager.Listener {
 		if (lease == null) {
 			return null;
 		}
-		this.listeners.acquiring(waiter);
-		this.listeners.acquired(waiter, lease);
+		this.services.listeners().acquiring(waiter);
+		this.services.listeners().acquired(waiter, lease);
 		if (waiter.thread() == null) {
 			return LeaseHandle.detached(lease, this.leases);
 		}
@@ -289,10 +273,10 @@ final class WaitManager implements ContenderManager.Listener {
 	 * @param sentAt when the request that began the lease was sent
 	 */
 	LeaseHandle adopt(LockSpec spec, LeaseRequest request, long fencingToken, long startedAt, long sentAt) {
-		QueueKey queueKey = QueueKey.of(spec, this.settings).alone(this.ownQueues.incrementAndGet());
+		QueueKey queueKey = QueueKey.of(spec, this.services.settings()).alone(this.ownQueues.incrementAndGet());
 		Waiter waiter = new Waiter(queueKey, spec, Thread.currentThread(), startedAt, 0);
 		waiter.claim();
-		this.listeners.acquiring(waiter);
+		this.services.listeners().acquiring(waiter);
 		this.queues.adopt(waiter,
 				new HeldLease(queueKey, request, HandOver.NONE, fencingToken, sentAt, this.clock.nanoTime()));
 		this.leases.begin(waiter);
@@ -310,12 +294,12 @@ final class WaitManager implements ContenderManager.Listener {
 
 	/**
 	 * Let a waiter join its queue, unless it is refused at once.
-	 * @return whether the watchers have met it
+	 * @return whether the watchers have been notified of it
 	 */
 	private boolean queueUp(Waiter waiter) {
 		if (waiter.isClaimed()) {
 			// The wait time is zero, and a thread of this JVM holds the lock
-			this.listeners.contended(waiter);
+			this.services.listeners().contended(waiter);
 			return false;
 		}
 		if ((this.contenders.haveLongBacklog() && this.overdue.refuseIfOverloaded(waiter))
@@ -329,7 +313,7 @@ final class WaitManager implements ContenderManager.Listener {
 		}
 		if (!alone) {
 			if (!this.queues.add(waiter)) {
-				this.listeners.contended(waiter);
+				this.services.listeners().contended(waiter);
 			}
 			this.refusals.enforceLimit(waiter);
 		}
@@ -366,19 +350,19 @@ final class WaitManager implements ContenderManager.Listener {
 	private boolean turnAwayIfFull(Waiter waiter) {
 		// Lock.lock() cannot report a busy lock. Its waiters each occupy a thread, which
 		// bounds their number
-		if (waiter.thread() != null && LockSpec.MAX_DURATION.equals(waiter.spec().waitTime())) {
+		if (waiter.blocksWithoutLimit()) {
 			return false;
 		}
-		boolean observed = this.listeners.observe(waiter.spec());
+		boolean observed = this.services.listeners().observe(waiter.spec());
 		if (this.queues.length(waiter.queueKey()) < HeapLimits.OF_JVM.queueLimit(this.queues.waiting(), observed)) {
 			return false;
 		}
-		this.warnings.warn(logger,
+		this.services.warnings().warn(logger,
 				"Too many callers wait, so lock '%s' counts as busy. ".formatted(LockException.printable(waiter.key()))
 						+ HeapLimits.OF_JVM.describe(observed),
 				"too many waiters");
 		if (waiter.claim()) {
-			this.listeners.contended(waiter);
+			this.services.listeners().contended(waiter);
 			waiter.endBusy(this.queues.holder(waiter, this.clock.nanoTime()));
 		}
 		return true;
@@ -417,7 +401,7 @@ final class WaitManager implements ContenderManager.Listener {
 		// The waiters behind it have been reported when they arrived
 		Waiter asking = contender.waiter();
 		if (asking != null && contender.isFoundBusy()) {
-			this.listeners.contended(asking);
+			this.services.listeners().contended(asking);
 			this.refusals.enforceLimit(asking);
 		}
 		this.overdue.questionEnded(contender);
@@ -431,7 +415,7 @@ final class WaitManager implements ContenderManager.Listener {
 		int own = contender.queueKey().permits();
 		int others = (holder != null) ? LeaseRequest.permits(holder.owner()) : 1;
 		if (others > 1 && others != own) {
-			this.warnings.warn(logger,
+			this.services.warnings().warn(logger,
 					"Lock '%s' has %s permits here, but %s elsewhere. Each caller uses its own number."
 						.formatted(contender.queueKey().key(), describe(own), describe(others)),
 					"permits");
@@ -525,17 +509,17 @@ final class WaitManager implements ContenderManager.Listener {
 			}
 		}
 		catch (LockException ex) {
-			this.listeners.notAcquired(waiter, ex);
+			this.services.listeners().notAcquired(waiter, ex);
 			throw ex;
 		}
 		if (lease == null) {
-			this.listeners.notAcquired(waiter, null);
+			this.services.listeners().notAcquired(waiter, null);
 			return null;
 		}
 		if (waiter.thread() != null) {
 			this.leases.attach(lease);
 		}
-		this.listeners.acquired(waiter, lease);
+		this.services.listeners().acquired(waiter, lease);
 		return lease;
 	}
 

@@ -110,6 +110,20 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	}
 
 	/**
+	 * Return whether a caller waits for as long as it takes, as {@code Lock.lock()} does.
+	 */
+	static boolean waitsWithoutLimit(LockSpec spec) {
+		return LockSpec.MAX_DURATION.equals(spec.waitTime());
+	}
+
+	/**
+	 * Return whether this blocks a thread, and {@link #waitsWithoutLimit has no limit}.
+	 */
+	boolean blocksWithoutLimit() {
+		return this.thread != null && waitsWithoutLimit(this.spec);
+	}
+
+	/**
 	 * Return a waiter for the rest of the wait time.
 	 */
 	Waiter again() {

@@ -1,13 +1,17 @@
 package io.distributedlock.internal;
 
+import java.time.Duration;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 
 import io.distributedlock.InternalApi;
 
 /**
- * Finds the failure that a future has wrapped.
+ * Awaits futures, and finds the failure that a future has wrapped.
  *
  * @since 0.1.0
  * @hidden
@@ -16,6 +20,29 @@ import io.distributedlock.InternalApi;
 public final class Futures {
 
 	private Futures() {
+	}
+
+	/**
+	 * Block until a reply arrives, the time-out is over or the thread is interrupted.
+	 * @param <T> the type of the reply
+	 * @param reply the stage of the reply
+	 * @param timeout the longest time to wait
+	 * @param interrupted creates the exception for an interrupt, whose flag stays set
+	 * @param failed translates the {@link TimeoutException} of this wait, or the
+	 * {@link ExecutionException} that wraps the failure of the stage
+	 * @return the reply
+	 */
+	public static <T> T await(CompletionStage<T> reply, Duration timeout, Function<InterruptedException, RuntimeException> interrupted, Function<Exception, RuntimeException> failed) {
+		try {
+			return reply.toCompletableFuture().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+		}
+		catch (ExecutionException | TimeoutException ex) {
+			throw failed.apply(ex);
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+			throw interrupted.apply(ex);
+		}
 	}
 
 	/**

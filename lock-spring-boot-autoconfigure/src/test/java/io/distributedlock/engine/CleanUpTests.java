@@ -324,7 +324,7 @@ class CleanUpTests {
 	void stopEndsTheTimerTheStoreAndAllDeadlines() {
 		LockEngine engine = engine();
 		AtomicBoolean ran = new AtomicBoolean();
-		((AsyncDeadlines) ReflectionTestUtils.getField(engine, "deadlines")).add(System.nanoTime() + LONG.toNanos(),
+		((EngineServices) ReflectionTestUtils.getField(engine, "services")).deadlines().add(System.nanoTime() + LONG.toNanos(),
 				() -> ran.set(true));
 		this.template.stop();
 		assertThat(ran).isTrue();
@@ -391,7 +391,7 @@ class CleanUpTests {
 			assertThatNothingIsLeftInTheStore();
 			assertThat(engine()).extracting("queues.parts", InstanceOfAssertFactories.LIST).containsOnly(Map.of());
 			assertThat(engine()).extracting("contenders.open", InstanceOfAssertFactories.MAP).isEmpty();
-			assertThat(engine()).extracting("deadlines.pending", InstanceOfAssertFactories.COLLECTION).isEmpty();
+			assertThat(engine()).extracting("services.deadlines.pending", InstanceOfAssertFactories.COLLECTION).isEmpty();
 			assertThat(engine()).extracting("backgroundReleases.queue", InstanceOfAssertFactories.COLLECTION).isEmpty();
 		});
 	}

@@ -45,9 +45,9 @@ class ContenderManagerTests {
 	private final StoreHealth health = new StoreHealth(this.timer, new LockClock(), this.listeners,
 			() -> CompletableFuture.completedStage(null), 1_000_000_000L);
 
-	private final ContenderManager contenders = new ContenderManager(this.store,
-			new BackgroundReleases(this.store, this.timer, new LockClock(), this.health, this.warnings, Duration.ZERO),
-			this.timer, new LockClock(), new OwnerIds("test"), this.health, IgnoringListener::new);
+	private final EngineServices services = new EngineServices(this.store, LockSettings.defaults(), new LockClock(), this.timer, new AsyncDeadlines(this.timer, new LockClock()), Runnable::run, new OwnerIds("test"), this.listeners, this.health, this.warnings);
+
+	private final ContenderManager contenders = new ContenderManager(this.services, new BackgroundReleases(this.services), IgnoringListener::new);
 
 	private final QueueKey queueKey = QueueKey.of(LockSpec.of("k"), LockSettings.defaults());
 

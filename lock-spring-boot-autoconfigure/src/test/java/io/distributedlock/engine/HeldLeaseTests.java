@@ -38,7 +38,7 @@ class HeldLeaseTests {
 	void missedRenewalsAreNotMadeUpFor() {
 		long now = 2 * INTERVAL + LATE;
 		this.lease.planNextRenewal(now);
-		assertThat(this.lease.nextAction()).isEqualTo(HeldLease.endOfValidity(0, TTL));
+		assertThat(this.lease.nextAction()).isEqualTo(RenewableLease.endOfValidity(0, TTL));
 		assertThat(this.lease.confirm(now, TTL, now)).isTrue();
 		assertThat(this.lease.nextAction()).isEqualTo(now + INTERVAL);
 	}
@@ -72,7 +72,7 @@ class HeldLeaseTests {
 
 	@Test
 	void lateAnswerDoesNotReviveTheLease() {
-		long end = HeldLease.endOfValidity(0, TTL);
+		long end = RenewableLease.endOfValidity(0, TTL);
 		assertThat(this.lease.isHeld(end - 1)).isTrue();
 		assertThat(this.lease.confirm(end - 1, TTL, end)).isFalse();
 		assertThat(this.lease.isHeld(end)).isFalse();
@@ -82,7 +82,7 @@ class HeldLeaseTests {
 	void answersOutOfOrderNeverShortenTheLease() {
 		assertThat(this.lease.confirm(2 * INTERVAL, TTL, 2 * INTERVAL + LATE)).isTrue();
 		assertThat(this.lease.confirm(INTERVAL, TTL, 2 * INTERVAL + 2 * LATE)).isTrue();
-		assertThat(this.lease.isHeld(HeldLease.endOfValidity(2 * INTERVAL, TTL) - 1)).isTrue();
+		assertThat(this.lease.isHeld(RenewableLease.endOfValidity(2 * INTERVAL, TTL) - 1)).isTrue();
 	}
 
 	@Test

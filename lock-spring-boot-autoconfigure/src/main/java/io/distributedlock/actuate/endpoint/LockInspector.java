@@ -8,8 +8,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -22,6 +20,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockActivity;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.job.Jobs;
 import io.distributedlock.metrics.HotKeys;
 import io.distributedlock.metrics.LockStatistics;
@@ -242,23 +241,14 @@ public final class LockInspector {
 	 * Call the store and wait up to two seconds for its answer.
 	 */
 	static <T> T await(Supplier<CompletionStage<T>> call) {
-		try {
-			return call.get().toCompletableFuture().get(TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+		return Futures.await(call.get(), TIMEOUT, (interrupt) -> new LockStoreUnavailableException("Interrupted while waiting for the store", interrupt), LockInspector::translate);
+	}
+
+	private static LockStoreException translate(Exception ex) {
+		if (ex instanceof TimeoutException) {
+			return new LockStoreUnavailableException("The store gave no reply within %d ms".formatted(TIMEOUT.toMillis()), ex);
 		}
-		catch (ExecutionException ex) {
-			if (ex.getCause() instanceof LockStoreException failure) {
-				throw failure;
-			}
-			throw new LockStoreException("The store has failed: " + ex.getCause(), ex.getCause());
-		}
-		catch (TimeoutException ex) {
-			throw new LockStoreUnavailableException(
-					"The store gave no reply within %d ms".formatted(TIMEOUT.toMillis()), ex);
-		}
-		catch (InterruptedException ex) {
-			Thread.currentThread().interrupt();
-			throw new LockStoreUnavailableException("Interrupted while waiting for the store", ex);
-		}
+		return (ex.getCause() instanceof LockStoreException failure) ? failure : new LockStoreException("The store has failed: " + ex.getCause(), ex.getCause());
 	}
 
 	static <T> List<T> awaitAll(Stream<CompletionStage<T>> calls) {

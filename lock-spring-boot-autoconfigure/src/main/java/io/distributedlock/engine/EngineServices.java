@@ -1,0 +1,27 @@
+package io.distributedlock.engine;
+
+import java.util.concurrent.Executor;
+
+import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.Warnings;
+import io.distributedlock.store.LockStore;
+
+/**
+ * The services that all parts of one {@link LockEngine} share. None of them knows a queue
+ * or decides about a lock.
+ *
+ * @param store the store of the locks
+ * @param settings the defaults and time-outs
+ * @param clock the source of all times
+ * @param timer the one thread that runs scheduled work
+ * @param deadlines the time-outs of callers that do not block
+ * @param completions runs the dependent stages of callers that do not block
+ * @param ownerIds creates the owner ID of each acquisition
+ * @param listeners notifies the listeners of all locks
+ * @param health knows whether the store has an outage
+ * @param warnings logs warnings at a limited rate
+ */
+record EngineServices(LockStore store, LockSettings settings, LockClock clock, LockTimer timer, AsyncDeadlines deadlines,
+		Executor completions, OwnerIds ownerIds, ListenerNotifier listeners, StoreHealth health, Warnings warnings) {
+
+}
