@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 public final class CallerLookup {
 
 	/**
-	 * On a quorum, this token stands for all readers.
+	 * On a quorum, this owner ID stands for all readers.
 	 */
 	private static final String READERS = "readers@quorum/0:shared#";
 
@@ -87,11 +87,15 @@ public final class CallerLookup {
 	 * @return its callers
 	 */
 	public LockInfo inspect(String key) {
-		CompletionStage<LockInfo> info = CompletableFuture.completedFuture(key).thenCompose(this.store::inspect).thenCompose(this::explain);
+		CompletionStage<LockInfo> info = CompletableFuture.completedFuture(key)
+			.thenCompose(this.store::inspect)
+			.thenCompose(this::explain);
 		return Futures.await(info, this.timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
 			Throwable cause = Futures.unwrapAll(failure);
-			String message = "The state of lock '%s' is unknown: %s. Check the lock store.".formatted(key, Futures.reason(cause));
-			return (cause instanceof TimeoutException || cause instanceof LockStoreUnavailableException) ? new LockStoreUnavailableException(message, cause) : new LockStoreException(message, cause);
+			String message = "The state of lock '%s' is unknown: %s. Check the lock store.".formatted(key,
+					Futures.reason(cause));
+			return (cause instanceof TimeoutException || cause instanceof LockStoreUnavailableException)
+					? new LockStoreUnavailableException(message, cause) : new LockStoreException(message, cause);
 		});
 	}
 
@@ -178,7 +182,7 @@ public final class CallerLookup {
 	 * Find the method of the holder that has kept a waiter out. A waiter without a thread
 	 * does not wait for the holder's note.
 	 * @param waiter the waiter
-	 * @param owner the owner token of the holder
+	 * @param owner the owner ID of the holder
 	 * @param heldFor for how long it has held the lock, or null if that is unknown
 	 * @param mayAsk whether the store may be asked
 	 * @return the method, or null if it is unknown

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * A holder or a waiter, as a line in the note of a lock.
  *
  * @param holds whether it holds the lock
- * @param owner the owner token of a holder. For a waiter, only the part that names its
+ * @param owner the owner ID of a holder. For a waiter, only the part that names its
  * instance
  * @param method the annotated method, or null
  * @param thread the name of its thread, or null

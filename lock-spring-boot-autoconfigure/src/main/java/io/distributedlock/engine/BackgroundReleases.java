@@ -18,8 +18,8 @@ import org.apache.commons.logging.LogFactory;
 
 /**
  * Repeats releases for which no caller waits any more: those of acquisitions that were
- * given up without an answer, and those that the store did not confirm. Each is repeated
- * until the store answers, however long that takes, because an extended lease may last
+ * given up without a reply, and those that the store did not confirm. Each is repeated
+ * until the store replies, however long that takes, because an extended lease may last
  * long, and an abandoned place in a queue lasts while others wait there.
  * <p>
  * Memory and the number of commands are bounded.
@@ -75,10 +75,10 @@ final class BackgroundReleases {
 	}
 
 	/**
-	 * Release a lock once more after a late answer, as the store may have read the
-	 * question after the first release.
+	 * Release a lock once more after a late reply, as the store may have read the request
+	 * after the first release.
 	 * <p>
-	 * The timer sends this. The current thread reads the answers of the store, and its
+	 * The timer sends this. The current thread reads the replies of the store, and its
 	 * commands can overtake those of other threads. If this release overtook that of the
 	 * holder, the holder would find nothing to release and report the lock as lost.
 	 */
@@ -103,8 +103,8 @@ final class BackgroundReleases {
 
 	private void attempt(Pending release) {
 		long rest = release.keptUntil - this.clock.nanoTime();
-		CompletionStage<Boolean> attempt = this.services.timer().limit(send(release, rest).toCompletableFuture().copy(),
-				this.attemptTimeout);
+		CompletionStage<Boolean> attempt = this.services.timer()
+			.limit(send(release, rest).toCompletableFuture().copy(), this.attemptTimeout);
 		attempt.whenComplete((released, failure) -> {
 			if (failure != null) {
 				this.services.health().failed(Futures.unwrapAll(failure));
@@ -135,8 +135,9 @@ final class BackgroundReleases {
 	private boolean isRefused(Pending release, Throwable failure, long now) {
 		boolean refused = !isTemporary(failure) && now - release.startedAt >= release.request.ttl().toNanos();
 		if (refused) {
-			this.services.warnings().warn(logger, "Gave up releasing lock '%s' in the background"
-				.formatted(LockException.printable(release.request.key())), "refused release", failure);
+			this.services.warnings()
+				.warn(logger, "Gave up releasing lock '%s' in the background"
+					.formatted(LockException.printable(release.request.key())), "refused release", failure);
 		}
 		return refused;
 	}
@@ -155,7 +156,8 @@ final class BackgroundReleases {
 		this.ticking.set(false);
 		dropOldest();
 		long now = this.clock.nanoTime();
-		int attempts = (this.services.health().failure() != null) ? MAX_ATTEMPTS_PER_TICK_IN_OUTAGE : MAX_ATTEMPTS_PER_TICK;
+		int attempts = (this.services.health().failure() != null) ? MAX_ATTEMPTS_PER_TICK_IN_OUTAGE
+				: MAX_ATTEMPTS_PER_TICK;
 		for (Iterator<Pending> it = this.queue.iterator(); it.hasNext() && attempts > 0;) {
 			Pending release = it.next();
 			if (release.nextAttempt - now <= 0) {
@@ -177,11 +179,12 @@ final class BackgroundReleases {
 		while (this.pending.get() > MAX_PENDING && !this.queue.isEmpty()) {
 			Pending oldest = this.queue.remove();
 			this.pending.decrementAndGet();
-			this.services.warnings().warn(logger,
-					("Not releasing lock '%s' in the background, as more than %d releases wait for the store. "
-							+ "It stays locked until its time runs out.")
-						.formatted(LockException.printable(oldest.request.key()), MAX_PENDING),
-					"dropped release");
+			this.services.warnings()
+				.warn(logger,
+						("Not releasing lock '%s' in the background, as more than %d releases wait for the store. "
+								+ "It stays locked until its time runs out.")
+							.formatted(LockException.printable(oldest.request.key()), MAX_PENDING),
+						"dropped release");
 		}
 	}
 

@@ -18,8 +18,8 @@ import io.distributedlock.ThreadBoundLease;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acquires locks for the current thread: enters those that it holds, waits for the
- * others, and tells its transaction.
+ * Acquires locks on the calling thread, re-entering any that it already holds, and calls
+ * the {@link TransactionHooks}.
  */
 final class BlockingAcquisitions {
 

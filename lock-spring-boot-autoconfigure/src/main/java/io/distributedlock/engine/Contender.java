@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.Assert;
 
 /**
- * The state of one owner token that contends for a lock in the store: the last question,
- * the last answer, and when to ask again. {@link ContenderManager} do the asking.
+ * The state of one owner ID that contends for a lock in the store: the last request, the
+ * last reply, and when to ask again. The {@link ContenderManager} sends the requests.
  */
 final class Contender {
 
@@ -34,8 +34,7 @@ final class Contender {
 	private static final int MAX_DELAY_MILLIS = 100;
 
 	/**
-	 * If a lease ends this much later than the last answer said, it is probably a new
-	 * one.
+	 * If a lease ends this much later than the last reply said, it is probably a new one.
 	 */
 	private static final long NEXT_LEASE = Duration.ofMillis(10).toNanos();
 
@@ -66,9 +65,9 @@ final class Contender {
 	 */
 	private volatile long undecidedSince;
 
-	private volatile @Nullable Answer latest;
+	private volatile @Nullable Reply latest;
 
-	private volatile @Nullable Answer latestBusy;
+	private volatile @Nullable Reply latestBusy;
 
 	/**
 	 * Whether the owner may have a place in the queue of the store.
@@ -78,7 +77,7 @@ final class Contender {
 	private volatile boolean hinted;
 
 	/**
-	 * Whether a question triggered by a hint is under way.
+	 * Whether a request triggered by a hint is under way.
 	 */
 	private boolean askingAfterHint;
 
@@ -111,7 +110,7 @@ final class Contender {
 	private volatile long slack;
 
 	/**
-	 * The average time until the next question if no message is expected.
+	 * The average time until the next request if no message is expected.
 	 */
 	private int delayMillis = MIN_DELAY_MILLIS;
 
@@ -213,9 +212,9 @@ final class Contender {
 	}
 
 	/**
-	 * Record that the store is asked now, and plan the next question in case there is no
-	 * answer.
-	 * @param interval the longest time until the next question
+	 * Record that the store is asked now, and plan the next request in case there is no
+	 * reply.
+	 * @param interval the longest time until the next request
 	 */
 	void asks(long now, long interval) {
 		if (!this.asked && !this.heldBack) {
@@ -230,7 +229,7 @@ final class Contender {
 	}
 
 	private boolean mayBeGranted() {
-		Answer busy = this.latestBusy;
+		Reply busy = this.latestBusy;
 		return this.asked && (busy == null || busy.sentAt() - this.askedAt < 0);
 	}
 
@@ -248,12 +247,12 @@ final class Contender {
 	}
 
 	/**
-	 * Return the question that was last {@link #asks asked}. It says for how long the
-	 * owner has waited, so that an owner that has lost its place gets it back.
+	 * Return the request that was last {@link #asks sent}. It says for how long the owner
+	 * has waited, so that an owner that has lost its place gets it back.
 	 */
-	LeaseRequest question() {
+	LeaseRequest latestRequest() {
 		long waited = this.askedAt - this.firstAskedAt;
-		// Negative if another thread has read the clock before the first question, but
+		// Negative if another thread has read the clock before the first request, but
 		// asks after it
 		return (waited <= 0) ? this.request : new LeaseRequest(this.request.key(), this.request.owner(),
 				this.request.ttl(), this.request.waited().plusNanos(waited), this.request.companionKeys());
@@ -271,15 +270,15 @@ final class Contender {
 	}
 
 	/**
-	 * Record that the lock is busy, and plan the next question: when the lease of the
+	 * Record that the lock is busy, and plan the next request: when the lease of the
 	 * holder ends, or soon if no message will announce the release. Other programs send
 	 * none.
-	 * @param interval the longest time until the next question
+	 * @param interval the longest time until the next request
 	 */
 	void busyReceived(Busy busy, long sentAt, long now, long interval) {
 		long ends = endOfLease(busy, now);
 		boolean next = isNextLease(busy, ends);
-		received(new Answer(sentAt, now, busy, null));
+		received(new Reply(sentAt, now, busy, null));
 		this.queued = this.queueKey.waits();
 		if (!busy.queued() || !OwnerIds.isOurs(busy.holder())) {
 			if (next) {
@@ -300,11 +299,11 @@ final class Contender {
 	}
 
 	/**
-	 * Return whether the lock was free since the last answer. Another program may use one
-	 * token for all of its threads, but each lease starts with the full time.
+	 * Return whether the lock was free since the last reply. Another program may use one
+	 * owner ID for all of its threads, but each lease starts with the full time.
 	 */
 	private boolean isNextLease(Busy busy, long ends) {
-		Answer before = this.latestBusy;
+		Reply before = this.latestBusy;
 		if (before == null || before.busy() == null) {
 			return false;
 		}
@@ -314,37 +313,37 @@ final class Contender {
 	}
 
 	/**
-	 * Record that a question got no usable answer.
+	 * Record that a request got no usable reply.
 	 */
 	void failureReceived(LockStoreUnavailableException failure, long sentAt, long now) {
-		received(new Answer(sentAt, now, null, failure));
+		received(new Reply(sentAt, now, null, failure));
 		this.broken = true;
 		checkAt(now + nextDelay());
 	}
 
 	/**
-	 * Record an answer, unless a later question has already been answered. An answer
-	 * after the end is ignored: it may name this owner as the holder, and must not
-	 * replace the answer with which the waiter ends.
+	 * Record a reply, unless a later request already has one. A reply after the end is
+	 * ignored: it may name this owner as the holder, and must not replace the reply with
+	 * which the waiter ends.
 	 */
-	private synchronized void received(Answer answer) {
+	private synchronized void received(Reply reply) {
 		if (isClosed()) {
 			return;
 		}
-		// Set the holder first: a waiter that sees the answer ends with it at once
-		if (answer.busy() != null) {
-			this.latestBusy = answer.orLater(this.latestBusy);
+		// Set the holder first: a waiter that sees the reply ends with it at once
+		if (reply.busy() != null) {
+			this.latestBusy = reply.orLater(this.latestBusy);
 		}
-		this.latest = answer.orLater(this.latest);
+		this.latest = reply.orLater(this.latest);
 	}
 
 	/**
-	 * Return whether the answer to a later question named another holder, which makes a
+	 * Return whether the reply to a later request named another holder, which makes a
 	 * grant outdated.
-	 * @param sentAt when the granted question was sent
+	 * @param sentAt when the granted request was sent
 	 */
 	boolean isOutdated(long sentAt) {
-		Answer busy = this.latestBusy;
+		Reply busy = this.latestBusy;
 		return busy != null && busy.sentAt() - sentAt > 0;
 	}
 
@@ -371,7 +370,7 @@ final class Contender {
 
 	/**
 	 * Return when the last request was sent or held back. The thread that created this
-	 * contender may not have sent the first question yet.
+	 * contender may not have sent the first request yet.
 	 */
 	long askedAt(long now) {
 		if (isHeldBack()) {
@@ -381,52 +380,52 @@ final class Contender {
 	}
 
 	/**
-	 * Return whether the last question was answered, even if by a failure.
+	 * Return whether the last request has a reply, even if it is a failure.
 	 */
-	boolean isAnswered() {
-		Answer answer = this.latest;
-		return answer != null && answer.sentAt() - this.askedAt >= 0;
+	boolean hasReply() {
+		Reply reply = this.latest;
+		return reply != null && reply.sentAt() - this.askedAt >= 0;
 	}
 
 	/**
-	 * Return whether any answer has arrived since the given time, even if not to the last
-	 * question.
+	 * Return whether any reply has arrived since the given time, even if not to the last
+	 * request.
 	 */
-	boolean isAnsweredSince(long time) {
-		Answer answer = this.latest;
-		return answer != null && answer.receivedAt() - time >= 0;
+	boolean hasReplySince(long time) {
+		Reply reply = this.latest;
+		return reply != null && reply.receivedAt() - time >= 0;
 	}
 
 	/**
-	 * Return why the last answer was unusable, or null if it was usable.
+	 * Return why the last reply was unusable, or null if it was usable.
 	 */
 	@Nullable LockStoreUnavailableException failure() {
-		Answer answer = this.latest;
-		return (answer != null) ? answer.failure() : null;
+		Reply reply = this.latest;
+		return (reply != null) ? reply.failure() : null;
 	}
 
 	/**
-	 * Return whether the last answer was that another owner holds the lock.
+	 * Return whether the last reply was that another owner holds the lock.
 	 */
 	boolean isFoundBusy() {
-		Answer answer = this.latest;
-		return answer != null && answer.busy() != null;
+		Reply reply = this.latest;
+		return reply != null && reply.busy() != null;
 	}
 
 	/**
-	 * Return the holder of the lock according to the last answer that named one.
+	 * Return the holder of the lock according to the last reply that named one.
 	 */
 	@Nullable SeenHolder holder() {
-		Answer busy = this.latestBusy;
+		Reply busy = this.latestBusy;
 		return (busy != null) ? busy.holder() : null;
 	}
 
 	/**
 	 * Return whether the store may know of this owner: it is queued, or the effect of a
-	 * question is unknown.
+	 * request is unknown.
 	 */
 	boolean mayBeKnown() {
-		return this.asked && (this.broken || !isAnswered() || this.queued);
+		return this.asked && (this.broken || !hasReply() || this.queued);
 	}
 
 	/**
@@ -438,8 +437,8 @@ final class Contender {
 
 	/**
 	 * Record a message that it may be the turn of the owner.
-	 * @return whether to ask now. While a question is under way, all messages share one
-	 * more question after it
+	 * @return whether to ask now. While a request is under way, all messages share one
+	 * more request after it
 	 */
 	synchronized boolean hintReceived() {
 		this.hinted = true;
@@ -457,10 +456,10 @@ final class Contender {
 	}
 
 	/**
-	 * Record the answer to a question triggered by a hint.
+	 * Record the reply to a request triggered by a hint.
 	 * @return whether to ask again, as another message has arrived meanwhile
 	 */
-	synchronized boolean hintAnswered() {
+	synchronized boolean hintReplyReceived() {
 		this.askingAfterHint = this.hintedAgain && isOpen();
 		this.hintedAgain = false;
 		return this.askingAfterHint;
@@ -485,7 +484,7 @@ final class Contender {
 	}
 
 	/**
-	 * Record that a waiter waits for the next answer although its wait time is over.
+	 * Record that a waiter waits for the next reply although its wait time is over.
 	 */
 	void awaitedByOverdueWaiter() {
 		this.awaitedByOverdueWaiter = true;
@@ -496,7 +495,7 @@ final class Contender {
 	}
 
 	/**
-	 * Return whether the connection may have broken while a question was under way.
+	 * Return whether the connection may have broken while a request was under way.
 	 */
 	boolean isBroken() {
 		return this.broken;
@@ -513,10 +512,10 @@ final class Contender {
 		return "Contender[%s]".formatted(this.request);
 	}
 
-	private record Answer(long sentAt, long receivedAt, @Nullable Busy busy,
+	private record Reply(long sentAt, long receivedAt, @Nullable Busy busy,
 			@Nullable LockStoreUnavailableException failure) {
 
-		Answer orLater(@Nullable Answer other) {
+		Reply orLater(@Nullable Reply other) {
 			return (other != null && other.sentAt() - this.sentAt > 0) ? other : this;
 		}
 

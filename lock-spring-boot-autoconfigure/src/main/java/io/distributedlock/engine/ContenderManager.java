@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * usable reply, or when it gives up after a failure. So the retries in an outage are
  * bounded.
  * <p>
- * A contender wins only by an answer of the store. A hint that its turn has come may be
+ * A contender wins only by a reply of the store. A hint that its turn has come may be
  * lost, late or forged, so it is only a reason to ask at once.
  */
 final class ContenderManager {
@@ -37,13 +37,13 @@ final class ContenderManager {
 	private static final int BATCH_SIZE = 128;
 
 	/**
-	 * The longest interval between two questions. Messages announce most changes, but not
+	 * The longest interval between two requests. Messages announce most changes, but not
 	 * that a lock was deleted.
 	 */
 	private static final long INTERVAL = Duration.ofSeconds(1).toNanos();
 
 	/**
-	 * The maximum number of questions in that interval. If there are more contenders, the
+	 * The maximum number of requests in that interval. If there are more contenders, the
 	 * interval is longer.
 	 */
 	private static final int CONTENDERS_PER_INTERVAL = 2000;
@@ -86,7 +86,7 @@ final class ContenderManager {
 	}
 
 	/**
-	 * Create a contender with its own owner token. It does not ask yet.
+	 * Create a contender with its own owner ID. It does not ask yet.
 	 * @param waited how long the waiter that it stands for has waited
 	 */
 	Contender create(QueueKey queueKey, Duration waited) {
@@ -171,7 +171,8 @@ final class ContenderManager {
 		long sentAt = this.clock.nanoTime();
 		contender.asks(sentAt, interval(contender));
 		this.sweep.by(contender.nextCheck());
-		CompletionStage<AcquireReply> call = this.services.store().acquire(contender.question(), contender.queueKey().waits());
+		CompletionStage<AcquireReply> call = this.services.store()
+			.acquire(contender.latestRequest(), contender.queueKey().waits());
 		CompletableFuture<AcquireReply> future = call.toCompletableFuture();
 		if (future.isDone() && !future.isCompletedExceptionally()) {
 			requestEnded(contender, future.join(), null, sentAt, hinted);
@@ -193,7 +194,7 @@ final class ContenderManager {
 		finally {
 			this.underWay.decrementAndGet();
 		}
-		if (hinted && contender.hintAnswered()) {
+		if (hinted && contender.hintReplyReceived()) {
 			ask(contender, true);
 		}
 	}
@@ -258,7 +259,7 @@ final class ContenderManager {
 
 	private void replyReceived(Contender contender, AcquireReply reply, long sentAt) {
 		if (!(reply instanceof AcquireReply.Failed)) {
-			this.services.health().answered();
+			this.services.health().replied();
 			this.backlog.ended(contender.number());
 		}
 		if (reply instanceof AcquireReply.Granted granted) {
@@ -304,13 +305,13 @@ final class ContenderManager {
 
 	private void busyReceived(Contender contender, AcquireReply.Busy busy, long sentAt) {
 		if (contender.isOpen() && busy.holder().equals(contender.request().owner())) {
-			// A quorum names the owner itself if it has granted an earlier question
+			// A quorum names the owner itself if it has granted an earlier request
 			grantCameTooLate(contender, sentAt);
 			return;
 		}
 		contender.busyReceived(busy, sentAt, this.clock.nanoTime(), interval(contender));
 		if (contender.isOpen()) {
-			this.listener.get().questionEnded(contender);
+			this.listener.get().requestEndedWithoutGrant(contender);
 			planCheck(contender);
 		}
 		else if (contender.isQueued()) {
@@ -336,7 +337,7 @@ final class ContenderManager {
 		}
 		contender.failureReceived(unavailable, sentAt, this.clock.nanoTime());
 		if (contender.isOpen()) {
-			this.listener.get().questionEnded(contender);
+			this.listener.get().requestEndedWithoutGrant(contender);
 			planCheck(contender);
 		}
 		else {
@@ -346,13 +347,13 @@ final class ContenderManager {
 	}
 
 	/**
-	 * Release once more after a late answer, unless a thread uses the lock. The store may
-	 * have read the question after the release that followed it, and so have given the
+	 * Release once more after a late reply, unless a thread uses the lock. The store may
+	 * have read the request after the release that followed it, and so have given the
 	 * owner the lock or a place in the queue again.
-	 * @param busy whether the answer has named another holder
+	 * @param busy whether the reply has named another holder
 	 */
 	private void releaseUnlessInUse(Contender contender, boolean busy) {
-		if (contender.isClosed() || !this.listener.get().answeredAfterGrant(contender, busy)) {
+		if (contender.isClosed() || !this.listener.get().replyAfterGrant(contender, busy)) {
 			this.releases.releaseLate(contender.request(), contender.restOfMinHold(this.clock.nanoTime()),
 					contender.isBroken());
 		}
@@ -399,7 +400,7 @@ final class ContenderManager {
 
 	/**
 	 * Ask for many contenders, one batch after the other. Otherwise calls for other locks
-	 * would wait for thousands of answers.
+	 * would wait for thousands of replies.
 	 */
 	private void askAll(Iterator<Contender> due) {
 		this.underWay.incrementAndGet();
@@ -421,12 +422,15 @@ final class ContenderManager {
 		}
 		long sentAt = this.clock.nanoTime();
 		batch.forEach((contender) -> contender.asks(sentAt, interval(contender)));
-		this.services.store().recheck(batch.stream().map(Contender::question).toList()).whenComplete((replies, failure) -> {
-			repliesReceived(batch, replies, failure, sentAt);
-			if (due.hasNext()) {
-				this.services.timer().schedule(() -> askAll(due), 0);
-			}
-		}).whenComplete((replies, failure) -> this.underWay.decrementAndGet());
+		this.services.store()
+			.recheck(batch.stream().map(Contender::latestRequest).toList())
+			.whenComplete((replies, failure) -> {
+				repliesReceived(batch, replies, failure, sentAt);
+				if (due.hasNext()) {
+					this.services.timer().schedule(() -> askAll(due), 0);
+				}
+			})
+			.whenComplete((replies, failure) -> this.underWay.decrementAndGet());
 	}
 
 	private void repliesReceived(List<Contender> batch, @Nullable List<AcquireReply> replies,
@@ -453,9 +457,9 @@ final class ContenderManager {
 		boolean granted(Contender contender);
 
 		/**
-		 * The lock is busy, or the answer was unusable. The contender continues.
+		 * The lock is busy, or the reply was unusable. The contender continues.
 		 */
-		void questionEnded(Contender contender);
+		void requestEndedWithoutGrant(Contender contender);
 
 		/**
 		 * The store refused the request for good.
@@ -463,11 +467,11 @@ final class ContenderManager {
 		void refused(Contender contender, Throwable failure);
 
 		/**
-		 * Another question of the contender has ended after it had won the lock.
+		 * Another request of the contender has ended after it had won the lock.
 		 * @param busy whether the store has named another holder
 		 * @return whether a thread still holds the lock, or is about to enter it
 		 */
-		boolean answeredAfterGrant(Contender contender, boolean busy);
+		boolean replyAfterGrant(Contender contender, boolean busy);
 
 	}
 

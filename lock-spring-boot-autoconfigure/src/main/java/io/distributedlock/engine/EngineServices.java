@@ -21,7 +21,8 @@ import io.distributedlock.store.LockStore;
  * @param health knows whether the store has an outage
  * @param warnings logs warnings at a limited rate
  */
-record EngineServices(LockStore store, LockSettings settings, LockClock clock, LockTimer timer, AsyncDeadlines deadlines,
-		Executor completions, OwnerIds ownerIds, ListenerNotifier listeners, StoreHealth health, Warnings warnings) {
+record EngineServices(LockStore store, LockSettings settings, LockClock clock, LockTimer timer,
+		AsyncDeadlines deadlines, Executor completions, OwnerIds ownerIds, ListenerNotifier listeners,
+		StoreHealth health, Warnings warnings) {
 
 }

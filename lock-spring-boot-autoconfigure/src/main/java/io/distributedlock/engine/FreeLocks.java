@@ -16,9 +16,10 @@ import io.distributedlock.ThreadBoundLease;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Requests many locks in one round trip. The caller gets those before the first one that
- * is not granted, and the rest are released: it is about to wait, and must hold no later
- * key then. That wait also reports why the lock was not granted.
+ * Requests many locks in one round trip. The caller keeps the locks up to the first one
+ * that is not granted. The later ones are released, because the caller is about to wait
+ * for that lock, and holding a later key meanwhile could deadlock. That wait also reports
+ * why the lock was not granted.
  */
 final class FreeLocks {
 

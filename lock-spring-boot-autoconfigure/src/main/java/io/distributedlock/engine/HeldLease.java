@@ -9,7 +9,6 @@ import io.distributedlock.LockException;
 import io.distributedlock.internal.LossReactions;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
-import io.distributedlock.watch.Holding;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,10 +17,10 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * {@link RenewableLease} has its validity and the schedule of its renewal, and
  * {@link ReentrantLease} its entries and its thread. There may be hundreds of thousands
- * of leases, so these parts are superclasses instead of further objects, and all three use
- * field updaters instead of {@code Atomic…} objects.
+ * of leases, so these parts are superclasses instead of further objects, and all three
+ * use field updaters instead of {@code Atomic…} objects.
  */
-final class HeldLease extends RenewableLease implements LockHold, Holding {
+final class HeldLease extends RenewableLease implements LockHold {
 
 	private static final AtomicIntegerFieldUpdater<HeldLease> STATE = AtomicIntegerFieldUpdater
 		.newUpdater(HeldLease.class, "state");
@@ -77,8 +76,8 @@ final class HeldLease extends RenewableLease implements LockHold, Holding {
 	private volatile int state = HELD;
 
 	/**
-	 * Whether the store keeps the lock after the release, for the rest of its shortest
-	 * hold.
+	 * Whether the store keeps the lock after the release, for the rest of its
+	 * {@code minHold}.
 	 */
 	private volatile boolean keptInStore;
 
@@ -89,8 +88,8 @@ final class HeldLease extends RenewableLease implements LockHold, Holding {
 	private volatile int told;
 
 	/**
-	 * End of the time set by {@link LeaseManager#keepFor}. The store keeps the lock until then,
-	 * even if it is released earlier.
+	 * End of the time set by {@link LeaseManager#keepFor}. The store keeps the lock until
+	 * then, even if it is released earlier.
 	 */
 	private volatile long keptUntil;
 
@@ -103,9 +102,9 @@ final class HeldLease extends RenewableLease implements LockHold, Holding {
 	private volatile boolean transferred;
 
 	/**
-	 * The contender of this lease, if it has got an answer while the lease was ending.
+	 * The contender of this lease, if it has got a reply while the lease was ending.
 	 */
-	private volatile @Nullable Contender answeredLate;
+	private volatile @Nullable Contender lateContender;
 
 	private boolean auxiliary;
 
@@ -256,12 +255,12 @@ final class HeldLease extends RenewableLease implements LockHold, Holding {
 		return isHeld(now) ? Duration.ofNanos(validUntil() - now) : Duration.ZERO;
 	}
 
-	@Nullable Contender answeredLate() {
-		return this.answeredLate;
+	@Nullable Contender lateContender() {
+		return this.lateContender;
 	}
 
-	void setAnsweredLate(Contender contender) {
-		this.answeredLate = contender;
+	void setLateContender(Contender contender) {
+		this.lateContender = contender;
 	}
 
 	boolean isTransferred() {
@@ -281,7 +280,7 @@ final class HeldLease extends RenewableLease implements LockHold, Holding {
 	}
 
 	/**
-	 * Record that the store keeps the lock for the rest of its shortest hold. Called
+	 * Record that the store keeps the lock for the rest of its {@code minHold}. Called
 	 * before the store is told.
 	 */
 	void keepInStore() {
@@ -424,7 +423,7 @@ final class HeldLease extends RenewableLease implements LockHold, Holding {
 	}
 
 	/**
-	 * Return the request that keeps the lock for the rest of its shortest hold.
+	 * Return the request that keeps the lock for the rest of its {@code minHold}.
 	 */
 	LeaseRequest keepRequest(long now) {
 		return request().withTtl(Duration.ofNanos(Math.max(restOfMinHold(now), Duration.ofMillis(1).toNanos())));

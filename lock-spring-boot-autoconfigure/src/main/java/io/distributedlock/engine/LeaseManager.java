@@ -59,9 +59,9 @@ final class LeaseManager {
 	private final PendingWrites pendingWrites;
 
 	/**
-	 * How many releases the store has not answered yet.
+	 * How many releases still await the reply of the store.
 	 */
-	private final AtomicInteger unanswered = new AtomicInteger();
+	private final AtomicInteger awaitingReply = new AtomicInteger();
 
 	/**
 	 * Paces releases that block no thread, such as those of a large collection.
@@ -70,7 +70,9 @@ final class LeaseManager {
 
 	private final TokenMaker tokenMaker;
 
-	LeaseManager(EngineServices services, QueueRegistry queues, LeaseWatch watch, BackgroundReleases backgroundReleases, ThreadLeases threadLeases, TransactionHooks transactionHooks, PendingWrites pendingWrites, TokenMaker tokenMaker) {
+	LeaseManager(EngineServices services, QueueRegistry queues, LeaseWatch watch, BackgroundReleases backgroundReleases,
+			ThreadLeases threadLeases, TransactionHooks transactionHooks, PendingWrites pendingWrites,
+			TokenMaker tokenMaker) {
 		this.services = services;
 		this.tokenMaker = tokenMaker;
 		this.clock = services.clock();
@@ -101,7 +103,7 @@ final class LeaseManager {
 	/**
 	 * Return whether a lease is held. If this machine was suspended, the store is asked
 	 * before the lease is trusted again. This may block for as long as a release. For a
-	 * thread that must not block, the lease is not held until the answer arrives.
+	 * thread that must not block, the lease is not held until the reply arrives.
 	 */
 	boolean isHeld(HeldLease lease) {
 		if (!lease.isHeld(this.clock.nanoTime())) {
@@ -167,7 +169,7 @@ final class LeaseManager {
 	}
 
 	/**
-	 * Extend a lease to the given time from now, if it is held and its longest hold
+	 * Extend a lease to the given time from now, if it is held and its {@code maxHold}
 	 * allows that.
 	 * @return whether it was extended
 	 */
@@ -178,17 +180,17 @@ final class LeaseManager {
 		if (!lease.isExtensibleTo(ttl, sentAt)) {
 			return false;
 		}
-		// First, as the answer of the store may be lost, and another thread may pass
+		// First, as the reply of the store may be lost, and another thread may pass
 		// the lease on
 		lease.extendsTo(ttl);
 		if (!lease.isHeld(sentAt)) {
 			return false;
 		}
-		RenewReply answer = askForExtension(lease, ttl);
-		if (answer == RenewReply.UNKNOWN) {
+		RenewReply reply = askForExtension(lease, ttl);
+		if (reply == RenewReply.UNKNOWN) {
 			throw notExtended(lease, "the store does not know its holder", null);
 		}
-		return answer == RenewReply.RENEWED && lease.confirm(sentAt, ttl, this.clock.nanoTime()) && isHeld(lease);
+		return reply == RenewReply.RENEWED && lease.confirm(sentAt, ttl, this.clock.nanoTime()) && isHeld(lease);
 	}
 
 	/**
@@ -207,14 +209,17 @@ final class LeaseManager {
 	}
 
 	private RenewReply askForExtension(HeldLease lease, Duration ttl) {
-		CompletionStage<List<RenewReply>> answer = this.watch.renewOrLose(List.of(lease), List.of(lease.request().withTtl(ttl)));
-		Duration timeout = Collections.max(List.of(this.services.settings().releaseTimeout(), this.services.settings().responseTimeout()));
-		return Futures.await(answer, timeout, (interrupt) -> new LockInterruptedException(lease.key()), (failure) -> {
+		CompletionStage<List<RenewReply>> reply = this.watch.renewOrLose(List.of(lease),
+				List.of(lease.request().withTtl(ttl)));
+		Duration timeout = Collections
+			.max(List.of(this.services.settings().releaseTimeout(), this.services.settings().responseTimeout()));
+		return Futures.await(reply, timeout, (interrupt) -> new LockInterruptedException(lease.key()), (failure) -> {
 			if (failure instanceof TimeoutException) {
 				return notExtended(lease, "the store gave no reply within " + timeout, null);
 			}
 			Throwable cause = Futures.unwrapAll(failure);
-			return (cause instanceof LockException refused && !(refused instanceof LockStoreUnavailableException)) ? refused : notExtended(lease, Futures.reason(cause), cause);
+			return (cause instanceof LockException refused && !(refused instanceof LockStoreUnavailableException))
+					? refused : notExtended(lease, Futures.reason(cause), cause);
 		}).get(0);
 	}
 
@@ -266,12 +271,12 @@ final class LeaseManager {
 			writes.join();
 		}
 		Ending ending = endLease(lease, true);
-		CompletableFuture<Boolean> answer = tellStore(lease, ending).toCompletableFuture();
+		CompletableFuture<Boolean> reply = tellStore(lease, ending).toCompletableFuture();
 		if (isToBeAwaited(lease, ending) && !LockThreads.mustNotBlock()) {
-			await(answer);
-			return report(lease, ending, answer);
+			await(reply);
+			return report(lease, ending, reply);
 		}
-		return reportUnanswered(lease, ending);
+		return reportWithoutReply(lease, ending);
 	}
 
 	/**
@@ -307,9 +312,9 @@ final class LeaseManager {
 		if (used && ending == Ending.RELEASED && isToBeAwaited(lease, ending)) {
 			return releaseInTurn(lease);
 		}
-		CompletableFuture<Boolean> answer = tellStore(lease, ending).toCompletableFuture();
-		return isToBeAwaited(lease, ending) ? whenAnswered(lease, ending, answer)
-				: CompletableFuture.completedStage(reportUnanswered(lease, ending));
+		CompletableFuture<Boolean> reply = tellStore(lease, ending).toCompletableFuture();
+		return isToBeAwaited(lease, ending) ? whenReplied(lease, ending, reply)
+				: CompletableFuture.completedStage(reportWithoutReply(lease, ending));
 	}
 
 	private CompletionStage<ReleaseOutcome> releaseInTurn(HeldLease lease) {
@@ -318,7 +323,8 @@ final class LeaseManager {
 			return sendRelease(lease, number);
 		}
 		CompletableFuture<ReleaseOutcome> outcome = new CompletableFuture<>();
-		this.backlog.add((later) -> sendRelease(lease, later).thenAcceptAsync(outcome::complete, this.services.completions()));
+		this.backlog
+			.add((later) -> sendRelease(lease, later).thenAcceptAsync(outcome::complete, this.services.completions()));
 		if (areStopped()) {
 			this.backlog.sendAll();
 		}
@@ -336,7 +342,7 @@ final class LeaseManager {
 				this.backlog.ended(number);
 			}
 		});
-		return whenAnswered(lease, Ending.RELEASED, reply.toCompletableFuture());
+		return whenReplied(lease, Ending.RELEASED, reply.toCompletableFuture());
 	}
 
 	/**
@@ -356,20 +362,20 @@ final class LeaseManager {
 		List<CompletableFuture<ReleaseOutcome>> releases = new ArrayList<>();
 		for (HeldLease lease : this.queues.leases()) {
 			Ending ending = endLease(lease, true);
-			CompletableFuture<Boolean> answer = tellStore(lease, ending).toCompletableFuture();
+			CompletableFuture<Boolean> reply = tellStore(lease, ending).toCompletableFuture();
 			lease.reactToLoss();
 			if (ending.outcome != ReleaseOutcome.LOST) {
-				releases.add(whenAnswered(lease, ending, answer));
+				releases.add(whenReplied(lease, ending, reply));
 			}
 		}
 		return CompletableFuture.allOf(releases.toArray(CompletableFuture[]::new));
 	}
 
 	/**
-	 * Return whether any release is still unanswered.
+	 * Return whether any release still awaits its reply.
 	 */
 	boolean areBeingReleased() {
-		return this.unanswered.get() > 0;
+		return this.awaitingReply.get() > 0;
 	}
 
 	/**
@@ -416,7 +422,7 @@ final class LeaseManager {
 	 * End a lease and its renewal, and pass it on if another thread of this JVM waits for
 	 * it.
 	 * @param used whether the holder may have done anything under the lock. Otherwise the
-	 * lock need not be kept for its shortest hold
+	 * lock need not be kept for its {@code minHold}
 	 */
 	private Ending endLease(HeldLease lease, boolean used) {
 		long now = this.clock.nanoTime();
@@ -452,12 +458,12 @@ final class LeaseManager {
 		}
 		CompletionStage<Boolean> call = (ending == Ending.KEPT) ? keep(lease)
 				: this.services.store().release(lease.releaseRequest());
-		CompletableFuture<Boolean> answer = call.toCompletableFuture();
-		if (answer.isDone() && !answer.isCompletedExceptionally()) {
-			warnIfEndedEarly(lease, ending, answer.join());
+		CompletableFuture<Boolean> reply = call.toCompletableFuture();
+		if (reply.isDone() && !reply.isCompletedExceptionally()) {
+			warnIfEndedEarly(lease, ending, reply.join());
 		}
 		else {
-			this.unanswered.incrementAndGet();
+			this.awaitingReply.incrementAndGet();
 			call.whenComplete((held, failure) -> {
 				if (failure != null) {
 					repeatInBackground(lease, ending, Futures.unwrapAll(failure));
@@ -465,11 +471,11 @@ final class LeaseManager {
 				else {
 					warnIfEndedEarly(lease, ending, held);
 				}
-				this.unanswered.decrementAndGet();
+				this.awaitingReply.decrementAndGet();
 			});
 		}
 		this.queues.forget(lease);
-		Contender late = lease.answeredLate();
+		Contender late = lease.lateContender();
 		if (late != null) {
 			// The store may have granted the lock again right after the release
 			this.backgroundReleases.releaseLate(late.request(), late.restOfMinHold(this.clock.nanoTime()),
@@ -488,10 +494,11 @@ final class LeaseManager {
 
 	private void warnIfEndedEarly(HeldLease lease, Ending ending, boolean held) {
 		if (!held && ending != Ending.LOST && ending != Ending.TRANSFERRED) {
-			this.services.warnings().warn(logger,
-					"Lock %s had ended in the store before it was released. Others may have held it while its body still ran."
-						.formatted(lease),
-					"ended early " + lease.name());
+			this.services.warnings()
+				.warn(logger,
+						"Lock %s had ended in the store before it was released. Others may have held it while its body still ran."
+							.formatted(lease),
+						"ended early " + lease.name());
 		}
 	}
 
@@ -504,9 +511,10 @@ final class LeaseManager {
 		long rest = (ending == Ending.KEPT) ? lease.restOfMinHold(now) : 0;
 		this.backgroundReleases.release(lease.releaseRequest(), rest, false);
 		if (ending != Ending.LOST) {
-			this.services.warnings().warn(logger,
-					"The release of lock %s is not confirmed, trying again in the background".formatted(lease),
-					"unconfirmed release", cause);
+			this.services.warnings()
+				.warn(logger,
+						"The release of lock %s is not confirmed, trying again in the background".formatted(lease),
+						"unconfirmed release", cause);
 		}
 	}
 
@@ -517,11 +525,11 @@ final class LeaseManager {
 	}
 
 	/**
-	 * Block until the answer arrives or the release time-out is over. Interrupts do not
+	 * Block until the reply arrives or the release time-out is over. Interrupts do not
 	 * end this.
 	 */
-	private void await(CompletableFuture<?> answer) {
-		if (answer.isDone()) {
+	private void await(CompletableFuture<?> reply) {
+		if (reply.isDone()) {
 			return;
 		}
 		long deadline = this.clock.nanoTime() + this.services.settings().releaseTimeout().toNanos();
@@ -529,7 +537,7 @@ final class LeaseManager {
 		boolean waiting = true;
 		while (waiting) {
 			try {
-				answer.get(deadline - this.clock.nanoTime(), TimeUnit.NANOSECONDS);
+				reply.get(deadline - this.clock.nanoTime(), TimeUnit.NANOSECONDS);
 				waiting = false;
 			}
 			catch (InterruptedException ex) {
@@ -545,43 +553,44 @@ final class LeaseManager {
 	}
 
 	/**
-	 * Return a future for the outcome of a release. It completes when the answer arrives
+	 * Return a future for the outcome of a release. It completes when the reply arrives
 	 * or the release time-out is over.
 	 */
-	private CompletableFuture<ReleaseOutcome> whenAnswered(HeldLease lease, Ending ending,
-			CompletableFuture<Boolean> answer) {
-		if (answer.isDone()) {
-			return CompletableFuture.completedFuture(report(lease, ending, answer));
+	private CompletableFuture<ReleaseOutcome> whenReplied(HeldLease lease, Ending ending,
+			CompletableFuture<Boolean> reply) {
+		if (reply.isDone()) {
+			return CompletableFuture.completedFuture(report(lease, ending, reply));
 		}
 		CompletableFuture<ReleaseOutcome> outcome = new CompletableFuture<>();
-		Runnable end = () -> this.services.completions().execute(() -> outcome.complete(report(lease, ending, answer)));
-		this.services.deadlines().runAfter(answer, this.services.settings().releaseTimeout(), end);
+		Runnable end = () -> this.services.completions().execute(() -> outcome.complete(report(lease, ending, reply)));
+		this.services.deadlines().runAfter(reply, this.services.settings().releaseTimeout(), end);
 		return outcome;
 	}
 
 	/**
 	 * Report the outcome of a release that does not wait for the store.
 	 */
-	private ReleaseOutcome reportUnanswered(HeldLease lease, Ending ending) {
+	private ReleaseOutcome reportWithoutReply(HeldLease lease, Ending ending) {
 		if (ending.outcome == ReleaseOutcome.LOST) {
 			// The listeners know about it
 			return ReleaseOutcome.LOST;
 		}
-		return this.services.listeners().ended(lease, (ending == Ending.RELEASED) ? ReleaseOutcome.UNCONFIRMED : ending.outcome);
+		return this.services.listeners()
+			.ended(lease, (ending == Ending.RELEASED) ? ReleaseOutcome.UNCONFIRMED : ending.outcome);
 	}
 
 	/**
 	 * Report the outcome of a release that has waited for the store.
 	 */
-	private ReleaseOutcome report(HeldLease lease, Ending ending, CompletableFuture<Boolean> answer) {
-		if (!answer.isDone()) {
-			// A later answer is ignored: the release is repeated in the background
-			answer.completeExceptionally(new TimeoutException());
+	private ReleaseOutcome report(HeldLease lease, Ending ending, CompletableFuture<Boolean> reply) {
+		if (!reply.isDone()) {
+			// A later reply is ignored: the release is repeated in the background
+			reply.completeExceptionally(new TimeoutException());
 		}
-		if (!answer.isDone() || answer.isCompletedExceptionally()) {
+		if (!reply.isDone() || reply.isCompletedExceptionally()) {
 			return this.services.listeners().ended(lease, ReleaseOutcome.UNCONFIRMED);
 		}
-		return this.services.listeners().ended(lease, answer.join() ? ending.outcome : ReleaseOutcome.LOST);
+		return this.services.listeners().ended(lease, reply.join() ? ending.outcome : ReleaseOutcome.LOST);
 	}
 
 	/**
@@ -616,7 +625,7 @@ final class LeaseManager {
 		PASSED(ReleaseOutcome.RELEASED),
 
 		/**
-		 * The store keeps the lock for the rest of its shortest hold.
+		 * The store keeps the lock for the rest of its {@code minHold}.
 		 */
 		KEPT(ReleaseOutcome.KEPT),
 

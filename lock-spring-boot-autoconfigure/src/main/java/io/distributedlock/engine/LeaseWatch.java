@@ -90,7 +90,8 @@ final class LeaseWatch {
 	 */
 	private volatile boolean failing;
 
-	LeaseWatch(EngineServices services, BackgroundReleases releases, QueueRegistry queues, ContenderManager contenders) {
+	LeaseWatch(EngineServices services, BackgroundReleases releases, QueueRegistry queues,
+			ContenderManager contenders) {
 		this.services = services;
 		this.releases = releases;
 		this.queues = queues;
@@ -155,8 +156,9 @@ final class LeaseWatch {
 			return false;
 		}
 		lease.stopRenewing();
-		this.services.warnings().warn(logger, "Not renewing lock %s: its thread has ended without releasing it".formatted(lease),
-				"orphaned " + lease.name());
+		this.services.warnings()
+			.warn(logger, "Not renewing lock %s: its thread has ended without releasing it".formatted(lease),
+					"orphaned " + lease.name());
 		return true;
 	}
 
@@ -166,11 +168,12 @@ final class LeaseWatch {
 	private void warnOfLongHold(HeldLease lease, long now) {
 		long held = now - lease.acquiredAt();
 		if (held >= this.longHold && this.visitedAt - lease.acquiredAt() < this.longHold) {
-			this.services.warnings().warn(logger,
-					("Lock %s has been held for %d ms, which is more than 'distributed-lock.warn-held-longer-than'. "
-							+ "Others cannot have it.")
-						.formatted(lease, Duration.ofNanos(held).toMillis()),
-					"held for long " + lease.name());
+			this.services.warnings()
+				.warn(logger,
+						("Lock %s has been held for %d ms, which is more than 'distributed-lock.warn-held-longer-than'. "
+								+ "Others cannot have it.")
+							.formatted(lease, Duration.ofNanos(held).toMillis()),
+						"held for long " + lease.name());
 		}
 	}
 
@@ -202,12 +205,12 @@ final class LeaseWatch {
 				renewalFailed(batch, Futures.unwrapAll(failure));
 			}
 			else {
-				renewalAnswered(batch, requests, renewed, sentAt);
+				renewalReplyReceived(batch, requests, renewed, sentAt);
 			}
 		});
 	}
 
-	private void renewalAnswered(List<HeldLease> batch, List<LeaseRequest> requests, List<RenewReply> renewed,
+	private void renewalReplyReceived(List<HeldLease> batch, List<LeaseRequest> requests, List<RenewReply> renewed,
 			long sentAt) {
 		long unknown = renewed.stream().filter((reply) -> reply == RenewReply.UNKNOWN).count();
 		this.failing = unknown > 0;
@@ -255,8 +258,9 @@ final class LeaseWatch {
 
 	private void reportFailedRenewals(long count, Throwable failure) {
 		this.failing = true;
-		this.services.warnings().warn(logger, "Could not renew %d lock(s), trying again until they run out".formatted(count),
-				"renewal", failure);
+		this.services.warnings()
+			.warn(logger, "Could not renew %d lock(s), trying again until they run out".formatted(count), "renewal",
+					failure);
 		this.services.health().failed(failure);
 	}
 
@@ -265,8 +269,9 @@ final class LeaseWatch {
 	 * if they have been passed on meanwhile.
 	 * <p>
 	 * A lease may also have been released meanwhile, and the store may keep its lock for
-	 * the rest of the shortest hold. If it reads the renewal after the release, the lock
-	 * would last for its whole time to live. So the store is told of the release again.
+	 * the rest of the {@code minHold}. If it reads the renewal after the release, the
+	 * lock would last for its whole time to live. So the store is told of the release
+	 * again.
 	 */
 	CompletionStage<List<RenewReply>> renewOrLose(List<HeldLease> batch, List<LeaseRequest> requests) {
 		return this.services.store().renew(requests).whenComplete((replies, failure) -> {
@@ -355,9 +360,9 @@ final class LeaseWatch {
 	}
 
 	private void reportLoss(HeldLease lease, String reason) {
-		this.services.warnings().warn(logger,
-				"Lost lock %s: %s. Others may hold it while its body still runs.".formatted(lease, reason),
-				"lost " + lease.name());
+		this.services.warnings()
+			.warn(logger, "Lost lock %s: %s. Others may hold it while its body still runs.".formatted(lease, reason),
+					"lost " + lease.name());
 		try {
 			lease.reactToLoss();
 			this.queues.forget(lease);
@@ -408,7 +413,7 @@ final class LeaseWatch {
 
 	/**
 	 * Ask the store whether leases are still held, without renewing them.
-	 * @return a stage that completes when the answers have taken effect or the question
+	 * @return a stage that completes when the replies have taken effect or the request
 	 * has failed
 	 */
 	CompletionStage<Void> check(List<HeldLease> leases) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Calls all listeners, and logs their exceptions. Without listeners, nothing is measured.
- * Of an auxiliary lock, listeners learn only that it was not acquired.
+ * For an auxiliary lock, listeners are only notified of a failed acquisition.
  */
 final class ListenerNotifier {
 

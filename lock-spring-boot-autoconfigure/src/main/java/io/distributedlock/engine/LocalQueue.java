@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * the lock, as that thread may pass its lease on.
  * <p>
  * The waiters form a linked list, so the queue needs no memory for them. Not thread-safe:
- * {@link QueueRegistry} let in one thread at a time.
+ * The {@link QueueRegistry} lets in one thread at a time.
  */
 final class LocalQueue {
 
@@ -264,14 +264,14 @@ final class LocalQueue {
 	}
 
 	/**
-	 * Record that a contender has got an answer after its grant.
-	 * @return whether a release of its holder will follow that answer
+	 * Record that a contender has got a reply after its grant.
+	 * @return whether a release of its holder will follow that reply
 	 */
-	boolean answeredAfterGrant(Contender winner) {
+	boolean replyAfterGrant(Contender winner) {
 		HeldLease held = leaseOf(winner.request().owner());
 		if (held != null && held.hasEnded()) {
-			// Its release may have been sent before the store read the question
-			held.setAnsweredLate(winner);
+			// Its release may have been sent before the store read the request
+			held.setLateContender(winner);
 		}
 		return winner.waiter() != null || held != null;
 	}

@@ -83,13 +83,16 @@ final class LockEngine implements StoreListener {
 		OwnerIds ownerIds = new OwnerIds(settings.application());
 		Warnings warnings = new Warnings(this.timer);
 		ListenerNotifier notifier = new ListenerNotifier(listeners, clock, warnings);
-		StoreHealth health = new StoreHealth(this.timer, clock, notifier, this::probe, settings.responseTimeout().toNanos());
-		this.services = new EngineServices(store, settings, clock, this.timer, new AsyncDeadlines(this.timer, clock), completions, ownerIds, notifier, health, warnings);
+		StoreHealth health = new StoreHealth(this.timer, clock, notifier, this::probe,
+				settings.responseTimeout().toNanos());
+		this.services = new EngineServices(store, settings, clock, this.timer, new AsyncDeadlines(this.timer, clock),
+				completions, ownerIds, notifier, health, warnings);
 		this.backgroundReleases = new BackgroundReleases(this.services);
 		this.contenders = new ContenderManager(this.services, this.backgroundReleases, this::waits);
 		this.queues = new QueueRegistry(this.contenders, clock, settings.localHandovers(), this.watchers);
 		this.watch = new LeaseWatch(this.services, this.backgroundReleases, this.queues, this.contenders);
-		this.leases = new LeaseManager(this.services, this.queues, this.watch, this.backgroundReleases, threadLeases, transactionHooks, pendingWrites, (entry, ttl, label) -> tokens().create(entry, ttl, label));
+		this.leases = new LeaseManager(this.services, this.queues, this.watch, this.backgroundReleases, threadLeases,
+				transactionHooks, pendingWrites, (entry, ttl, label) -> tokens().create(entry, ttl, label));
 		this.view = new EngineView(this.services, this.queues, this.watch, threadLeases);
 		CallerNotes notes = new CallerNotes(this.view, store.notes(), this.timer);
 		this.callers = new CallerLookup(this.view, store, notes, settings.responseTimeout());
@@ -102,8 +105,10 @@ final class LockEngine implements StoreListener {
 		if (transactionHooks instanceof ThreadConnections connections) {
 			this.watchers.add(new PoolStalls(this.view, connections, warnings));
 		}
-		this.waits = new WaitManager(this.services, this.queues, this.contenders, this.leases, this.watch, this.watchers);
-		this.tokens = new LockTokenManager(this.services, threadLeases, transactionHooks, this.backgroundReleases, this.watch, this.waits);
+		this.waits = new WaitManager(this.services, this.queues, this.contenders, this.leases, this.watch,
+				this.watchers);
+		this.tokens = new LockTokenManager(this.services, threadLeases, transactionHooks, this.backgroundReleases,
+				this.watch, this.waits);
 		this.reentrancy = new Reentrancy(threadLeases, this.leases, clock);
 		this.lastHolders = new LastHolders(this.queues, this.watch, this.waits);
 		this.freeLocks = new FreeLocks(this.services, this.waits);
@@ -114,7 +119,7 @@ final class LockEngine implements StoreListener {
 	}
 
 	/**
-	 * Return the name of this instance, with which its owner tokens begin.
+	 * Return the name of this instance, with which its owner IDs begin.
 	 */
 	String instance() {
 		return this.services.ownerIds().instance();
@@ -165,7 +170,8 @@ final class LockEngine implements StoreListener {
 		LeaseRequest request = new LeaseRequest("distributed-lock-probe:" + instance(), this.services.ownerIds().next(),
 				this.services.settings().ttl());
 		LockStore store = this.services.store();
-return store.acquire(request, false).thenCompose((reply) -> store.release(request))
+		return store.acquire(request, false)
+			.thenCompose((reply) -> store.release(request))
 			.<Void>thenApply((released) -> null)
 			.whenComplete((ignored, failure) -> {
 				if (failure != null) {

@@ -137,7 +137,7 @@ public interface LockListener {
 	}
 
 	/**
-	 * The store answers reliably again.
+	 * The store replies reliably again.
 	 * @param outage the length of the outage
 	 */
 	default void storeRecovered(Duration outage) {

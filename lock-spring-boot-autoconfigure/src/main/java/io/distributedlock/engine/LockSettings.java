@@ -11,16 +11,15 @@ import org.springframework.util.Assert;
 /**
  * Settings of a {@link LockTemplate}.
  *
- * @param application the name of the application, shown to others as part of the owner
- * token
+ * @param application the name of the application, shown to others as part of the owner ID
  * @param ttl the time to live of a lock that does not set its own
  * @param waitTime the wait time of a lock that does not set its own
  * @param renew whether to renew the lease of a lock that does not set this itself
  * @param maxHold the longest hold of a lock that does not set its own, or null for no
  * limit
  * @param releaseMode whether a release waits for the store
- * @param responseTimeout how long the store has for an answer. When a wait time is over,
- * the store is asked a last time, and the wait ends with its answer or after this time
+ * @param responseTimeout how long the store has for a reply. When a wait time is over,
+ * the store is asked a last time, and the wait ends with its reply or after this time
  * @param releaseTimeout how long a release waits for the store. An extension waits this
  * long or for the response time-out, whichever is longer
  * @param localHandovers how many times in a row the threads of this JVM may pass a lease
@@ -110,7 +109,7 @@ public record LockSettings(String application, Duration ttl, Duration waitTime, 
 	 * @param waitTime the wait time of a lock that does not set its own
 	 * @param renew whether to renew the lease of a lock that does not set this itself
 	 * @param releaseMode whether a release waits for the store
-	 * @param responseTimeout how long the store has for an answer
+	 * @param responseTimeout how long the store has for a reply
 	 * @param releaseTimeout how long a release waits for its reply
 	 * @param localHandovers how many times in a row the threads of this JVM may pass a
 	 * lease on

@@ -361,7 +361,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	}
 
 	/**
-	 * Return the owner token of a lease of this instance.
+	 * Return the owner ID of a lease of this instance.
 	 * @param lease the lease
 	 * @return the token, or null if the lease is not held
 	 * @hidden
@@ -387,7 +387,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	/**
 	 * Return whether the store would keep the lock of a lease if it were released now.
 	 * @param lease the lease
-	 * @return whether its shortest hold or the time of {@link LockLease#keepFor} still
+	 * @return whether its {@code minHold} or the time of {@link LockLease#keepFor} still
 	 * lasts
 	 * @hidden
 	 */
@@ -410,10 +410,10 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	/**
 	 * Describe an owner by the part of its token that may be shown.
-	 * @param owner the owner token
+	 * @param owner the owner ID
 	 * @param heldFor for how long it has held a lock, or null if it holds none or that is
 	 * unknown
-	 * @return the owner, or null if the token is not one of this library, as it may be a
+	 * @return the owner, or null if the ID is not one of this library, as it may be a
 	 * secret of another program
 	 */
 	public static @Nullable LockHolder describe(String owner, @Nullable Duration heldFor) {

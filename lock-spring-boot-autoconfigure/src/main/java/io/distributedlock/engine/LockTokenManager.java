@@ -65,7 +65,8 @@ final class LockTokenManager {
 
 	private final WaitManager waits;
 
-	LockTokenManager(EngineServices services, ThreadLeases threadLeases, TransactionHooks transactionHooks, BackgroundReleases releases, LeaseWatch watch, WaitManager waits) {
+	LockTokenManager(EngineServices services, ThreadLeases threadLeases, TransactionHooks transactionHooks,
+			BackgroundReleases releases, LeaseWatch watch, WaitManager waits) {
 		this.services = services;
 		this.clock = services.clock();
 		this.threadLeases = threadLeases;
@@ -366,7 +367,8 @@ final class LockTokenManager {
 			if (cause instanceof LockStoreUnavailableException) {
 				return unavailable(key, Futures.reason(cause), cause);
 			}
-			return new LockStoreException("The store has refused the lock token of '%s': %s".formatted(key, Futures.reason(cause)), cause);
+			return new LockStoreException(
+					"The store has refused the lock token of '%s': %s".formatted(key, Futures.reason(cause)), cause);
 		});
 	}
 

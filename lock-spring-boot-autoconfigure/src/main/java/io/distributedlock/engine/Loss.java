@@ -98,7 +98,7 @@ record Loss(String reason, Kind kind) {
 	enum Kind {
 
 		/**
-		 * The lease has reached its longest hold, or its time to live without renewal.
+		 * The lease has reached its {@code maxHold}, or its time to live without renewal.
 		 */
 		LIMIT,
 

@@ -12,9 +12,9 @@ import io.distributedlock.engine.Waiter.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ends the waits whose wait time is over. The store is asked a last time, and its
- * reply decides. If there is none within {@code distributed-lock.response-timeout}, the
- * store counts as unavailable. Under overload, a caller is told so before it waits.
+ * Ends the waits whose wait time is over. The store is asked a last time, and its reply
+ * decides. If there is none within {@code distributed-lock.response-timeout}, the store
+ * counts as unavailable. Under overload, a caller is told so before it waits.
  */
 final class OverdueWaits {
 
@@ -25,13 +25,13 @@ final class OverdueWaits {
 	private static final long STALL = Duration.ofMillis(100).toNanos();
 
 	/**
-	 * How old an answer may be when the wait time of a caller is over. If it is older,
-	 * the store is asked once more, as the lock may be free by now.
+	 * How old a reply may be when the wait time of a caller is over. If it is older, the
+	 * store is asked once more, as the lock may be free by now.
 	 */
-	private static final long MAX_ANSWER_AGE = Duration.ofMillis(10).toNanos();
+	private static final long MAX_REPLY_AGE = Duration.ofMillis(10).toNanos();
 
 	/**
-	 * If the store has answered within this time, it counts as reachable.
+	 * If the store has replied within this time, it counts as reachable.
 	 */
 	private static final long REACHABLE_WITHIN = Duration.ofSeconds(2).toNanos();
 
@@ -82,20 +82,21 @@ final class OverdueWaits {
 	/**
 	 * End the overdue waiters with a reply that was no grant.
 	 */
-	void questionEnded(Contender contender) {
+	void requestEndedWithoutGrant(Contender contender) {
 		long now = this.clock.nanoTime();
-		Predicate<Waiter> isEnded = (waiter) -> isAnsweredBy(waiter, contender) && isEndedByAnswer(waiter, contender, now);
-		List<Waiter> overdue = this.queues.takeOut(contender.queueKey(), (queue) -> (contender.waiter() != null) ? queue.claimOverdue(now, isEnded) : List.<Waiter>of());
-		overdue.forEach((waiter) -> endWithLatestAnswer(waiter, contender));
+		Predicate<Waiter> isEnded = (waiter) -> isServedBy(waiter, contender) && isEndedByReply(waiter, contender, now);
+		List<Waiter> overdue = this.queues.takeOut(contender.queueKey(),
+				(queue) -> (contender.waiter() != null) ? queue.claimOverdue(now, isEnded) : List.<Waiter>of());
+		overdue.forEach((waiter) -> endWithLatestReply(waiter, contender));
 	}
 
 	/**
-	 * Return whether the latest answer of the store ends a wait. An unusable answer, as
+	 * Return whether the latest reply of the store ends a wait. An unusable reply, as
 	 * after a broken connection, does so only if the store is known to be down, or has
-	 * had enough time for a better answer. A pause of this JVM does not count as such.
+	 * had enough time for a better reply. A pause of this JVM does not count as such.
 	 */
-	private boolean isEndedByAnswer(Waiter waiter, Contender contender, long now) {
-		long since = (isLate(waiter, now) || waiter.phase() == Phase.LATE_ANSWER) ? now : waiter.startedAt();
+	private boolean isEndedByReply(Waiter waiter, Contender contender, long now) {
+		long since = (isLate(waiter, now) || waiter.phase() == Phase.LATE_REPLY) ? now : waiter.startedAt();
 		return waiter.isOverdue(now) && (contender.failure() == null || !this.health.mayRecoverFor(since, now));
 	}
 
@@ -103,12 +104,12 @@ final class OverdueWaits {
 		return now - waiter.phaseEnd() >= STALL;
 	}
 
-	private static boolean isAnsweredBy(Waiter waiter, @Nullable Contender contender) {
+	private static boolean isServedBy(Waiter waiter, @Nullable Contender contender) {
 		return waiter.contender() == null || waiter.contender() == contender;
 	}
 
 	/**
-	 * End the waiters whose wait time is over. They were waiting only for this answer,
+	 * End the waiters whose wait time is over. They were waiting only for this reply,
 	 * which gave the lock to another thread of this JVM. Those that ask for a permit
 	 * themselves may still get one.
 	 */
@@ -123,21 +124,21 @@ final class OverdueWaits {
 
 	/**
 	 * Move a wait to its next phase. First ask the store one last time. Then allow
-	 * another response time-out if this JVM is slow. Finally, end the wait without an
-	 * answer. A blocked thread calls this itself. For other callers, the timer does.
+	 * another response time-out if this JVM is slow. Finally, end the wait without a
+	 * reply. A blocked thread calls this itself. For other callers, the timer does.
 	 */
 	void beginNextPhase(Waiter waiter) {
 		long now = this.clock.nanoTime();
 		long responseTimeout = this.services.settings().responseTimeout().toNanos();
 		Phase ended = waiter.phase();
 		long timeoutStart = (ended == Phase.WAIT_TIME) ? askLastTime(waiter) : now;
-		if (ended != Phase.LATE_ANSWER && isLate(waiter, now)) {
-			waiter.beginPhase(Phase.LATE_ANSWER, now + responseTimeout);
+		if (ended != Phase.LATE_REPLY && isLate(waiter, now)) {
+			waiter.beginPhase(Phase.LATE_REPLY, now + responseTimeout);
 		}
 		else if (ended == Phase.WAIT_TIME) {
 			// If this end lies in the past, a pause has kept the request from being
 			// repeated
-			waiter.beginPhase(Phase.LAST_ANSWER, timeoutStart + responseTimeout);
+			waiter.beginPhase(Phase.LAST_REPLY, timeoutStart + responseTimeout);
 		}
 		else {
 			endOverdue(waiter, false);
@@ -146,11 +147,11 @@ final class OverdueWaits {
 
 	/**
 	 * Ask the store a last time on behalf of a waiter whose wait time is over. The waiter
-	 * ends at once if a thread of this JVM holds the lock, or if the latest answer is
-	 * fresh. Otherwise it ends when the next answer {@link #questionEnded arrives}, or by
-	 * {@link #endOverdue} if there is none in time.
-	 * @return when the response time-out began: with the last question, or with the wait
-	 * if the store gives no usable answers
+	 * ends at once if a thread of this JVM holds the lock, or if the latest reply is
+	 * fresh. Otherwise it ends when the next reply {@link #requestEndedWithoutGrant
+	 * arrives}, or by {@link #endOverdue} if there is none in time.
+	 * @return when the response time-out began: with the last request, or with the wait
+	 * if the store gives no usable replies
 	 */
 	private long askLastTime(Waiter waiter) {
 		long now = this.clock.nanoTime();
@@ -161,7 +162,7 @@ final class OverdueWaits {
 			return now;
 		}
 		if (contender.failure() != null) {
-			if (isEndedByAnswer(waiter, contender, now)) {
+			if (isEndedByReply(waiter, contender, now)) {
 				endOverdue(waiter, false);
 			}
 			// The contender asks again until the response time-out is over
@@ -172,15 +173,16 @@ final class OverdueWaits {
 			return now;
 		}
 		contender.awaitedByOverdueWaiter();
-		if (contender.isAnswered() && contender.isAnsweredSince(now - MAX_ANSWER_AGE)) {
+		if (contender.hasReply() && contender.hasReplySince(now - MAX_REPLY_AGE)) {
 			endOverdue(waiter, true);
 		}
-		else if (contender.isAnswered()) {
+		else if (contender.hasReply()) {
 			this.contenders.ask(contender);
 		}
 		long age = now - contender.askedAt(now);
 		// A long time in the backlog is no sign of a pause
-		return now - (contender.isHeldBack() ? Math.min(age, this.services.settings().responseTimeout().toNanos()) : age);
+		return now
+				- (contender.isHeldBack() ? Math.min(age, this.services.settings().responseTimeout().toNanos()) : age);
 	}
 
 	private boolean isHeldHere(Waiter waiter, long now) {
@@ -189,9 +191,9 @@ final class OverdueWaits {
 	}
 
 	/**
-	 * End a waiter whose wait time is over, without a lease. The latest answer of the
-	 * store decides whether the lock is busy or the store unavailable. A fresh answer
-	 * also ends all other waiters of the queue whose wait time is over.
+	 * End a waiter whose wait time is over, without a lease. The latest reply of the
+	 * store decides whether the lock is busy or the store unavailable. A fresh reply also
+	 * ends all other waiters of the queue whose wait time is over.
 	 * <p>
 	 * Does nothing if the waiter has ended.
 	 * @param busy whether the lock has just been found busy. That stands even if its
@@ -203,10 +205,10 @@ final class OverdueWaits {
 		}
 		Overdue overdue = this.queues.takeOut(waiter.queueKey(), (queue) -> {
 			Contender contender = queue.contenderFor(waiter);
-			boolean answered = contender != null && contender.failure() == null
-					&& contender.isAnsweredSince(now - MAX_ANSWER_AGE);
-			if (answered) {
-				return new Overdue(queue.claimOverdue(now, (each) -> isAnsweredBy(each, contender)), contender, true);
+			boolean replied = contender != null && contender.failure() == null
+					&& contender.hasReplySince(now - MAX_REPLY_AGE);
+			if (replied) {
+				return new Overdue(queue.claimOverdue(now, (each) -> isServedBy(each, contender)), contender, true);
 			}
 			return new Overdue(queue.claim(List.of(waiter)), contender, busy);
 		});
@@ -229,19 +231,19 @@ final class OverdueWaits {
 
 	/**
 	 * Decide why a claimed waiter gets no lease: the lock is busy if a thread of this JVM
-	 * holds it, or has held it since the last question. Otherwise the latest answer of
-	 * the store decides.
-	 * @param current the contender of the queue, or null. Its answer, if there is one, is
+	 * holds it, or has held it since the last request. Otherwise the latest reply of the
+	 * store decides.
+	 * @param current the contender of the queue, or null. Its reply, if there is one, is
 	 * newer than that of an earlier contender
 	 */
 	private void endWithoutLease(Waiter waiter, @Nullable Contender current, long now) {
-		boolean answered = current != null && current.isAnswered();
-		Contender contender = (answered || waiter.lastAsked() == null) ? current : waiter.lastAsked();
+		boolean replied = current != null && current.hasReply();
+		Contender contender = (replied || waiter.lastAsked() == null) ? current : waiter.lastAsked();
 		HeldLease lease = this.queues.lease(waiter.queueKey());
 		boolean heldHere = lease != null && lease.isHeld(now);
-		// An answer that arrives now may have taken the contender out of the queue
+		// A reply that arrives now may have taken the contender out of the queue
 		if (contender != null && !heldHere && (contender.equals(current) || !contender.isWon())) {
-			endWithLatestAnswer(waiter, contender);
+			endWithLatestReply(waiter, contender);
 		}
 		else {
 			waiter.endBusy((lease != null) ? lease.seen(now) : null);
@@ -250,11 +252,11 @@ final class OverdueWaits {
 
 	/**
 	 * Wake a claimed waiter without a lease: the store has said that the lock is busy, or
-	 * has given no usable answer.
+	 * has given no usable reply.
 	 */
-	private void endWithLatestAnswer(Waiter waiter, Contender contender) {
+	private void endWithLatestReply(Waiter waiter, Contender contender) {
 		LockStoreUnavailableException failure = contender.failure();
-		if (failure != null || !contender.isAnsweredSince(this.clock.nanoTime() - REACHABLE_WITHIN)) {
+		if (failure != null || !contender.hasReplySince(this.clock.nanoTime() - REACHABLE_WITHIN)) {
 			LockStoreUnavailableException unavailable = contender.isHeldBack() ? overloaded(waiter)
 					: unavailable(waiter, failure);
 			if (failure == null) {

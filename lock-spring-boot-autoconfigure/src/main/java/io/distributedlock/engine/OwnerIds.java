@@ -14,14 +14,15 @@ import io.distributedlock.store.TokenOwner;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates the owner tokens of this JVM: {@code application@host/pid:<random>#<count>}.
- * The 128 random bits are unique to this instance, and the count to each acquisition.
+ * Creates the owner IDs of this JVM: {@code application@host/pid:<random>#<count>}. The
+ * 128 random bits are unique to this instance, and the count to each acquisition.
  */
 final class OwnerIds {
 
 	private static final int MAX_PART_LENGTH = 64;
 
-	private static final Pattern TOKEN = Pattern.compile("([\\p{Alnum}._-]+)@([\\p{Alnum}._-]+)/(\\d{1,18}):[^#]*#.*");
+	private static final Pattern OWNER_ID = Pattern
+		.compile("([\\p{Alnum}._-]+)@([\\p{Alnum}._-]+)/(\\d{1,18}):[^#]*#.*");
 
 	private final String prefix;
 
@@ -35,7 +36,7 @@ final class OwnerIds {
 	}
 
 	/**
-	 * Return the name of this instance, with which its owner tokens begin.
+	 * Return the name of this instance, with which its owner IDs begin.
 	 */
 	String instance() {
 		return this.prefix.substring(0, this.prefix.length() - 1);
@@ -46,29 +47,29 @@ final class OwnerIds {
 	}
 
 	/**
-	 * Describe the owner of a token by the part of it that may be shown. Returns null if
-	 * the token is not one of this library, as it may be a secret of another program.
+	 * Describe an owner by the part of its ID that may be shown. Returns null if the ID
+	 * is not one of this library, as it may be a secret of another program.
 	 * @param heldFor for how long it has held the lock, or null if that is not known
 	 */
-	static @Nullable LockHolder describe(String token, @Nullable Duration heldFor) {
-		Matcher matcher = TOKEN.matcher(token);
+	static @Nullable LockHolder describe(String owner, @Nullable Duration heldFor) {
+		Matcher matcher = OWNER_ID.matcher(owner);
 		if (!matcher.matches()) {
 			return null;
 		}
 		LockHolder holder = LockHolder.of(matcher.group(1), matcher.group(2), Long.parseLong(matcher.group(3)),
 				heldFor);
-		TokenOwner ofToken = token.contains(":token#") ? TokenOwner.parse(token) : null;
+		TokenOwner ofToken = owner.contains(":token#") ? TokenOwner.parse(owner) : null;
 		return (ofToken != null)
 				? new LockHolder(holder.application(), holder.host(), holder.pid(), holder.since(), ofToken.label())
 				: holder;
 	}
 
 	/**
-	 * Return whether a token is one of this library. Such a holder tells the waiters when
-	 * it releases a lock. Other programs do not.
+	 * Return whether an owner ID is one of this library. Such a holder tells the waiters
+	 * when it releases a lock. Other programs do not.
 	 */
-	static boolean isOurs(String token) {
-		return TOKEN.matcher(token).matches();
+	static boolean isOurs(String owner) {
+		return OWNER_ID.matcher(owner).matches();
 	}
 
 	private static String hostName() {

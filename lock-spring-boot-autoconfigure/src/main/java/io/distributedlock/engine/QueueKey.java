@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param key the key of the lock
  * @param formerKeys the keys that the store takes with it
- * @param ttl the time to live of the lease, at least the shortest and at most the longest
- * hold
+ * @param ttl the time to live of the lease, at least {@code minHold} and at most
+ * {@code maxHold}
  * @param renew whether the lease is renewed
  * @param maxHold the longest hold, or null for no limit
  * @param minHold the shortest hold, or null for none
@@ -34,7 +34,7 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 
 	static QueueKey of(LockSpec spec, LockSettings settings) {
 		Boolean renewed = spec.renew();
-		Duration longest = longestHold(spec, settings);
+		Duration longest = maxHold(spec, settings);
 		Duration timeToLive = atLeast(spec.minHold(), orDefault(spec.ttl(), settings.ttl()));
 		// A lock that the store keeps after its release cannot be passed on
 		boolean fair = spec.isFair() || spec.minHold() != null;
@@ -43,7 +43,7 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 				spec.isMark() && spec.minHold() != null, 0, true);
 	}
 
-	private static @Nullable Duration longestHold(LockSpec spec, LockSettings settings) {
+	private static @Nullable Duration maxHold(LockSpec spec, LockSettings settings) {
 		Duration byDefault = settings.maxHold();
 		return (spec.maxHold() != null || byDefault == null) ? spec.maxHold() : atLeast(spec.minHold(), byDefault);
 	}

@@ -298,11 +298,11 @@ final class QueueRegistry {
 	}
 
 	/**
-	 * Record that a contender has got an answer after its grant.
+	 * Record that a contender has got a reply after its grant.
 	 * @return whether it still asks for its queue, or a thread has its lease
 	 */
-	boolean answeredAfterGrant(Contender contender) {
-		return Boolean.TRUE.equals(visit(contender.queueKey(), (queue) -> queue.answeredAfterGrant(contender)));
+	boolean replyAfterGrant(Contender contender) {
+		return Boolean.TRUE.equals(visit(contender.queueKey(), (queue) -> queue.replyAfterGrant(contender)));
 	}
 
 	@Nullable Contender contenderFor(Waiter waiter) {

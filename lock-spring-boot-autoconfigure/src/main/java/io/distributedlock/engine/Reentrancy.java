@@ -8,7 +8,7 @@ import io.distributedlock.LockSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What happens when a thread wants a lock that it has already.
+ * Decides whether a thread may re-enter a lock that it already holds.
  * <p>
  * A lease that only the transaction of the thread keeps counts as released. The thread
  * enters it when it would have got the lock without the transaction.
@@ -71,8 +71,8 @@ final class Reentrancy {
 	}
 
 	/**
-	 * Return whether the earlier call still keeps the next one out: by its shortest hold,
-	 * or by a future that has not completed.
+	 * Return whether the earlier call still keeps the next one out: by its
+	 * {@code minHold}, or by a future that has not completed.
 	 */
 	private boolean isOccupied(HeldLease lease) {
 		int permits = lease.queueKey().permits();

@@ -3,6 +3,7 @@ package io.distributedlock.engine;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 
 import io.distributedlock.LockedSection.Origin;
+import io.distributedlock.watch.Holding;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * belongs to the thread while one of its entries is attached to the thread, and otherwise
  * to no thread.
  */
-abstract class ReentrantLease {
+abstract class ReentrantLease implements Holding {
 
 	private static final AtomicIntegerFieldUpdater<ReentrantLease> ENTRIES = AtomicIntegerFieldUpdater
 		.newUpdater(ReentrantLease.class, "entries");
@@ -151,6 +152,7 @@ abstract class ReentrantLease {
 		return this.leftBehind > 0 && this.leftBehind >= this.attached;
 	}
 
+	@Override
 	public @Nullable Thread thread() {
 		return this.thread;
 	}

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 final class Refusals {
 
 	/**
-	 * How long a request may be unanswered during an outage before its lock counts as
-	 * affected. An outage can be limited to one of several servers.
+	 * How long a request may go without a reply during an outage before its lock counts
+	 * as affected. An outage can be limited to one of several servers.
 	 */
 	private static final long PATIENCE = Duration.ofMillis(100).toNanos();
 
@@ -130,7 +130,7 @@ final class Refusals {
 		if (contender == null || (lease != null && lease.isHeld(now))) {
 			return false;
 		}
-		return contender.failure() != null || (!contender.isAnswered() && now - contender.askedAt(now) >= patience);
+		return contender.failure() != null || (!contender.hasReply() && now - contender.askedAt(now) >= patience);
 	}
 
 	/**

@@ -107,19 +107,20 @@ abstract class RenewableLease extends ReentrantLease {
 		return this.queueKey.ttl();
 	}
 
+	@Override
 	public long acquiredAt() {
 		return this.acquiredAt;
 	}
 
 	/**
-	 * Return how much of the longest hold is left. Not positive if it is over.
+	 * Return how much of the {@code maxHold} is left. Not positive if it is over.
 	 */
 	private long restOfMaxHold(Duration maxHold, long now) {
 		return this.acquiredAt + maxHold.toNanos() - now;
 	}
 
 	/**
-	 * Return whether the longest hold is over.
+	 * Return whether the {@code maxHold} is over.
 	 */
 	boolean isHeldTooLong(long now) {
 		Duration maxHold = this.queueKey.maxHold();
@@ -143,7 +144,7 @@ abstract class RenewableLease extends ReentrantLease {
 	}
 
 	/**
-	 * Record that the store has renewed the lease. A late answer does not revive a lease
+	 * Record that the store has renewed the lease. A late reply does not revive a lease
 	 * whose validity has ended, as its holder may know of the loss.
 	 * @param sentAt when the command was sent
 	 * @param renewedFor the requested time to live
@@ -161,7 +162,7 @@ abstract class RenewableLease extends ReentrantLease {
 
 	/**
 	 * Record a renewal, as {@link #confirm} does. A renewal for less than the time to
-	 * live is the last one: the longest hold ends then.
+	 * live is the last one: the {@code maxHold} ends then.
 	 */
 	boolean confirmRenewal(long sentAt, Duration renewedFor, long now) {
 		if (renewedFor.compareTo(ttl()) < 0) {
@@ -218,7 +219,7 @@ abstract class RenewableLease extends ReentrantLease {
 	}
 
 	/**
-	 * Return the request that renews this lease, but not beyond its longest hold.
+	 * Return the request that renews this lease, but not beyond its {@code maxHold}.
 	 */
 	LeaseRequest renewalRequest(long now) {
 		Duration maxHold = this.queueKey.maxHold();

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The holder of a lock at a moment.
  *
- * @param owner its owner token
+ * @param owner its owner ID
  * @param heldFor for how long it had held the lock when it was seen, or null if that is
  * not known
  * @param seenAt when it was seen
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 record SeenHolder(String owner, @Nullable Duration heldFor, long seenAt) {
 
 	/**
-	 * Describe the holder to a caller. Returns null if the owner token is not one of this
+	 * Describe the holder to a caller. Returns null if the owner ID is not one of this
 	 * library, as it may be a secret of another program.
 	 */
 	@Nullable LockHolder describe(long now) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Distinguishes store outages from short failures, such as a connection that breaks and
- * is replaced. An outage begins when a caller gets no answer, or when calls have failed
+ * is replaced. An outage begins when a caller gets no reply, or when calls have failed
  * for as long as the response time-out. It ends when no call has failed for a second and
  * a test lock has been acquired. So one failed server among several causes one outage,
  * even if other calls succeed.
@@ -42,7 +42,7 @@ final class StoreHealth {
 	/**
 	 * Create an instance that initially considers the store healthy.
 	 * @param trial acquires and releases a lock. The stage fails if that is impossible
-	 * @param responseTimeout how long the store has for an answer, in nanoseconds
+	 * @param responseTimeout how long the store has for a reply, in nanoseconds
 	 */
 	StoreHealth(LockTimer timer, LockClock clock, ListenerNotifier listeners, Supplier<CompletionStage<Void>> trial,
 			long responseTimeout) {
@@ -54,8 +54,8 @@ final class StoreHealth {
 	}
 
 	/**
-	 * Record that a call has failed, or was not answered in time. It may be repeated, so
-	 * this is not an outage yet. Neither is a refusal.
+	 * Record that a call has failed, or got no reply in time. It may be repeated, so this
+	 * is not an outage yet. Neither is a refusal.
 	 */
 	void failed(Throwable cause) {
 		LockStoreException failure = storeFailure(cause);
@@ -71,10 +71,10 @@ final class StoreHealth {
 	}
 
 	/**
-	 * Record that a call was answered. Earlier failures are forgotten unless an outage
-	 * has begun.
+	 * Record that a call got a reply. Earlier failures are forgotten unless an outage has
+	 * begun.
 	 */
-	void answered() {
+	void replied() {
 		Outage current = this.outage.get();
 		if (current != null && !current.isReported()) {
 			this.outage.compareAndSet(current, null);
@@ -82,7 +82,7 @@ final class StoreHealth {
 	}
 
 	/**
-	 * Record that a caller got no answer: an outage begins.
+	 * Record that a caller got no reply: an outage begins.
 	 */
 	void callerFailed(LockStoreUnavailableException failure) {
 		report(outage(failure));
@@ -117,8 +117,8 @@ final class StoreHealth {
 	}
 
 	/**
-	 * Return whether a caller should wait for a better answer after an unusable one:
-	 * there is no known outage, and the response time-out is not over.
+	 * Return whether a caller should wait for a better reply after an unusable one: there
+	 * is no known outage, and the response time-out is not over.
 	 * @param since when the caller began to wait
 	 */
 	boolean mayRecoverFor(long since, long now) {
@@ -143,9 +143,9 @@ final class StoreHealth {
 			this.timer.schedule(() -> check(current), CALM - sinceFailure);
 			return;
 		}
-		CompletionStage<Void> answer = this.timer.limit(this.trial.get().toCompletableFuture().copy(),
+		CompletionStage<Void> reply = this.timer.limit(this.trial.get().toCompletableFuture().copy(),
 				Math.max(CALM, this.responseTimeout));
-		answer.whenComplete((ignored, failure) -> {
+		reply.whenComplete((ignored, failure) -> {
 			if (failure == null) {
 				end(current);
 			}

@@ -48,7 +48,8 @@ final class WaitManager implements ContenderManager.Listener {
 	private static final Log logger = LogFactory.getLog(WaitManager.class);
 
 	/**
-	 * The delay before the {@link WaitWatcher}s are notified of a caller that is alone in its queue. The store grants a free lock sooner.
+	 * The delay before the {@link WaitWatcher}s are notified of a caller that is alone in
+	 * its queue. The store grants a free lock sooner.
 	 */
 	private static final long WATCH_DELAY = Duration.ofMillis(20).toNanos();
 
@@ -84,7 +85,8 @@ final class WaitManager implements ContenderManager.Listener {
 
 	private final AtomicInteger ownQueues = new AtomicInteger();
 
-	WaitManager(EngineServices services, QueueRegistry queues, ContenderManager contenders, LeaseManager leases, LeaseWatch watch, Watchers watchers) {
+	WaitManager(EngineServices services, QueueRegistry queues, ContenderManager contenders, LeaseManager leases,
+			LeaseWatch watch, Watchers watchers) {
 		this.services = services;
 		this.clock = services.clock();
 		this.queues = queues;
@@ -357,10 +359,11 @@ final class WaitManager implements ContenderManager.Listener {
 		if (this.queues.length(waiter.queueKey()) < HeapLimits.OF_JVM.queueLimit(this.queues.waiting(), observed)) {
 			return false;
 		}
-		this.services.warnings().warn(logger,
-				"Too many callers wait, so lock '%s' counts as busy. ".formatted(LockException.printable(waiter.key()))
-						+ HeapLimits.OF_JVM.describe(observed),
-				"too many waiters");
+		this.services.warnings()
+			.warn(logger,
+					"Too many callers wait, so lock '%s' counts as busy. "
+						.formatted(LockException.printable(waiter.key())) + HeapLimits.OF_JVM.describe(observed),
+					"too many waiters");
 		if (waiter.claim()) {
 			this.services.listeners().contended(waiter);
 			waiter.endBusy(this.queues.holder(waiter, this.clock.nanoTime()));
@@ -368,7 +371,7 @@ final class WaitManager implements ContenderManager.Listener {
 		return true;
 	}
 
-	// The store answers
+	// The store replies
 
 	@Override
 	public boolean granted(Contender contender) {
@@ -394,7 +397,7 @@ final class WaitManager implements ContenderManager.Listener {
 	}
 
 	@Override
-	public void questionEnded(Contender contender) {
+	public void requestEndedWithoutGrant(Contender contender) {
 		if (contender.queueKey().permits() > 1) {
 			warnOfOtherPermits(contender);
 		}
@@ -404,7 +407,7 @@ final class WaitManager implements ContenderManager.Listener {
 			this.services.listeners().contended(asking);
 			this.refusals.enforceLimit(asking);
 		}
-		this.overdue.questionEnded(contender);
+		this.overdue.requestEndedWithoutGrant(contender);
 		if (asking != null) {
 			runWaitCheck(asking);
 		}
@@ -415,10 +418,9 @@ final class WaitManager implements ContenderManager.Listener {
 		int own = contender.queueKey().permits();
 		int others = (holder != null) ? LeaseRequest.permits(holder.owner()) : 1;
 		if (others > 1 && others != own) {
-			this.services.warnings().warn(logger,
-					"Lock '%s' has %s permits here, but %s elsewhere. Each caller uses its own number."
-						.formatted(contender.queueKey().key(), describe(own), describe(others)),
-					"permits");
+			this.services.warnings()
+				.warn(logger, "Lock '%s' has %s permits here, but %s elsewhere. Each caller uses its own number."
+					.formatted(contender.queueKey().key(), describe(own), describe(others)), "permits");
 		}
 	}
 
@@ -435,8 +437,8 @@ final class WaitManager implements ContenderManager.Listener {
 	}
 
 	@Override
-	public boolean answeredAfterGrant(Contender contender, boolean busy) {
-		boolean used = this.queues.answeredAfterGrant(contender);
+	public boolean replyAfterGrant(Contender contender, boolean busy) {
+		boolean used = this.queues.replyAfterGrant(contender);
 		if (used && busy) {
 			this.watch.checkOwner(contender.queueKey(), contender.request().owner(), LeaseWatch.NOT_THE_HOLDER);
 		}

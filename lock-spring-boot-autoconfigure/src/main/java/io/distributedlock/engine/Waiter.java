@@ -291,7 +291,7 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 
 	/**
 	 * Return the contender that asked the store when the wait time was over, or null. Its
-	 * answer decides how this ends.
+	 * reply decides how this ends.
 	 */
 	@Nullable Contender lastAsked() {
 		return this.lastAsked;
@@ -419,16 +419,16 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 		WAIT_TIME,
 
 		/**
-		 * The wait time is over. The store was asked a last time, and its answer is due
+		 * The wait time is over. The store was asked a last time, and its reply is due
 		 * within the response time-out.
 		 */
-		LAST_ANSWER,
+		LAST_REPLY,
 
 		/**
-		 * The answer is missing, but the waiter itself woke up very late. The thread that
-		 * reads the answer is probably late, too, so the response time-out starts again.
+		 * The reply is missing, but the waiter itself woke up very late. The thread that
+		 * reads the reply is probably late, too, so the response time-out starts again.
 		 */
-		LATE_ANSWER
+		LATE_REPLY
 
 	}
 

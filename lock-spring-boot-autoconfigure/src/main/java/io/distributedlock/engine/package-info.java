@@ -2,32 +2,48 @@
  * The life of a lock in this JVM: waiting, leases, renewal and reentrancy. The engine
  * works on any {@code LockStore}, and knows no Redis.
  * <p>
- * <b>Where to begin.</b> {@code LockTemplate} is the public entry. Its
- * {@code EngineLifecycle} creates a {@code LockEngine} for each run from start to stop,
- * and the engine connects five parts. Each part uses only those after it:
+ * A <em>lease</em> is the right to a lock for a limited time, its {@code ttl}. The store
+ * knows the holder by an <em>owner ID</em>, which is new for each contender. Threads
+ * first queue up in their own JVM, so the store sees one contender for each JVM and
+ * exclusive lock, however many threads wait.
+ * <p>
+ * <b>A contended lock</b> passes through ten classes:
  * <ol>
- * <li>{@code WaitManager}: how callers wait, and how a wait ends.
- * <li>{@code LeaseManager}: what holders do, up to the release.
- * <li>{@code LeaseWatch}: how leases are renewed and lost.
- * <li>{@code QueueRegistry}: the waiters and holders of each lock in this JVM.
- * <li>{@code ContenderManager}: how the store is asked for a lock.
+ * <li><b>Queue up.</b> {@code LockTemplate} is the public entry. Unless the thread holds
+ * the lock already and re-enters it, the {@code WaitManager} puts a {@code Waiter} into
+ * the {@code LocalQueue} of the lock, and blocks the thread or returns a future.
+ * <li><b>Request.</b> Unless a thread of this JVM holds the lock, the first waiter gets a
+ * {@code Contender}, and the {@code ContenderManager} sends its request to the store. If
+ * the lock is busy, the store queues the owner ID.
+ * <li><b>Wait.</b> When it is the owner's turn, the store sends a <em>hint</em>, and the
+ * {@code ContenderManager} repeats the request. It also does so at intervals, because a
+ * hint may be lost. Only a reply grants the lock. When the wait time is over, the reply
+ * to a last request decides.
+ * <li><b>Hold.</b> The grant becomes a {@code HeldLease}, which the {@code WaitManager}
+ * gives to the waiter. The caller gets a {@code LeaseHandle}, one for each time that it
+ * enters the lease.
+ * <li><b>Renew.</b> The {@code LeaseWatch} renews the lease at every third of its
+ * {@code ttl}. It declares the lease lost if the store names another holder or none, or
+ * if no renewal is confirmed in time.
+ * <li><b>Release.</b> When the last handle is released, the {@code LeaseManager} passes
+ * the lease on to the next waiter of the {@code LocalQueue}, without a request. If nobody
+ * waits there, the lock is fair, or the limits of {@code local-handovers} are reached, it
+ * releases the lock in the store, which sends a hint to the next owner.
  * </ol>
  * <p>
- * <b>A plain call</b> passes through them like this:
- * <ol>
- * <li>{@code BlockingAcquisitions} asks {@code Reentrancy} whether the thread already has
- * the lock among its {@code ThreadLeases}. A caller that does not block skips this step,
- * and gets a {@code WaitingFuture}.
- * <li>{@code WaitManager} puts a {@code Waiter} into the {@code LocalQueue} of the lock. The
- * first waiter gets a {@code Contender}, which requests the lock for the whole queue.
- * <li>The grant of the store becomes a {@code HeldLease}. The caller uses it through a
- * {@code LeaseHandle}, and {@code LeaseWatch} renews it on the timer.
- * <li>On the release, {@code LeaseManager} passes the lease on to the next waiter, or returns
- * the lock to the store.
- * </ol>
+ * <b>Threads.</b> The engine has one timer thread, and none for a lock. Replies arrive on
+ * threads of the store. Neither may block, so the futures of callers complete on a pool.
+ * A queue is changed under its monitor, and requests are sent after the change. Several
+ * threads may want to end one wait; the first to claim the {@code Waiter} decides.
  * <p>
- * <b>Only other calls need the rest:</b>
+ * <b>Wiring.</b> A {@code LockEngine} is created for each run from start to stop. It
+ * connects five parts, which share the {@code EngineServices}. Each part uses only those
+ * after it: {@code WaitManager}, {@code LeaseManager}, {@code LeaseWatch},
+ * {@code QueueRegistry} (all local queues) and {@code ContenderManager}.
+ * <p>
+ * <b>The other classes serve special cases:</b>
  * <ul>
+ * <li>{@code Reentrancy} lets a thread re-enter one of its {@code ThreadLeases}.
  * <li>{@code OverdueWaits} ends a wait whose time is over. {@code Refusals} and
  * {@code HeapLimits} turn callers away when too many wait.
  * <li>{@code FreeLocks} requests many locks in one round trip.
@@ -43,14 +59,9 @@
  * <p>
  * <b>Other features plug in</b> through four interfaces. A {@code LockListener} is told
  * of each step, for meters, traces and events. {@code TransactionHooks} and
- * {@code PendingWrites} can delay a release. A {@code WaitWatcher} meets the callers that
- * have to wait, and may change their order or end their wait: {@code Watchers} calls it,
- * and {@code EngineView} is all that it sees of the engine.
- * <p>
- * <b>Threads.</b> The engine has one timer thread, and none for a lock. Replies arrive on
- * threads of the store. Neither may block, so the futures of callers complete on a pool.
- * A queue is changed under its monitor, and commands are sent after the change. Several
- * threads may want to end one wait; the first to claim the {@code Waiter} decides.
+ * {@code PendingWrites} can delay a release. A {@code WaitWatcher} is notified of the
+ * callers that have to wait, and may change their order or end their wait:
+ * {@code Watchers} calls it, and {@code EngineView} is all that it sees of the engine.
  */
 @NullMarked
 package io.distributedlock.engine;

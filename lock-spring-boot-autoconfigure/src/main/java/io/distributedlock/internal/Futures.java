@@ -32,7 +32,9 @@ public final class Futures {
 	 * {@link ExecutionException} that wraps the failure of the stage
 	 * @return the reply
 	 */
-	public static <T> T await(CompletionStage<T> reply, Duration timeout, Function<InterruptedException, RuntimeException> interrupted, Function<Exception, RuntimeException> failed) {
+	public static <T> T await(CompletionStage<T> reply, Duration timeout,
+			Function<InterruptedException, RuntimeException> interrupted,
+			Function<Exception, RuntimeException> failed) {
 		try {
 			return reply.toCompletableFuture().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
 		}

@@ -35,7 +35,7 @@ public interface Holding {
 
 	/**
 	 * Return the owner under which the store knows the lease.
-	 * @return the owner token
+	 * @return the owner ID
 	 */
 	String owner();
 

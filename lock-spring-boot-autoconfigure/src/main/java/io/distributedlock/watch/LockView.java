@@ -24,13 +24,13 @@ public interface LockView {
 
 	/**
 	 * Return the unique name of this instance.
-	 * @return the name, with which its owner tokens begin
+	 * @return the name, with which its owner IDs begin
 	 */
 	String instance();
 
 	/**
 	 * Describe an owner by the part of its token that may be shown.
-	 * @param owner the owner token
+	 * @param owner the owner ID
 	 * @param heldFor for how long it has held a lock, or null if that is unknown
 	 * @return the owner, or null if the token belongs to another program
 	 */

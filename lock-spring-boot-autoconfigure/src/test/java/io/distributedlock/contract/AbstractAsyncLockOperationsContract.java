@@ -103,7 +103,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 			LockLease held = holder.acquire(this.spec);
 			CompletableFuture<LockLease> waiter = this.here.acquireAsync(patient());
 			CompletableFuture<String> followUp = waiter.thenApply((lease) -> Thread.currentThread().getName());
-			awaitAnswered();
+			awaitReplies();
 			assertThat(waiter).isNotDone();
 			held.close();
 			assertThat(get(followUp)).startsWith(COMPLETION_THREAD);
@@ -211,7 +211,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 		for (LockTemplate holder : List.of(this.here, this.there)) {
 			LockLease held = holder.acquire(this.spec);
 			CompletableFuture<LockLease> waiter = this.here.acquireAsync(patient());
-			awaitAnswered();
+			awaitReplies();
 			assertThat(waiter.cancel(false)).isTrue();
 			assertThat(waiter).isCancelled();
 			held.close();
@@ -353,7 +353,7 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	@Test
-	void shortestHoldDoesNotApplyIfTheAcquisitionOfSeveralLocksFailsOrIsCancelled() {
+	void minHoldDoesNotApplyIfTheAcquisitionOfSeveralLocksFailsOrIsCancelled() {
 		LockSpec first = several(Duration.ZERO, "a").get(0);
 		try (LockLease held = this.there.acquire(several(PATIENCE, "b").get(0))) {
 			assertThat(this.here.acquireAllAsync(withMinHold(several(Duration.ZERO, "b", "a"))))
@@ -560,12 +560,12 @@ abstract class AbstractAsyncLockOperationsContract extends AbstractTwoInstances 
 	}
 
 	/**
-	 * Wait until the store has answered all questions.
+	 * Wait until the store has replied to all requests.
 	 */
-	private void awaitAnswered() {
+	private void awaitReplies() {
 		Awaitility.await()
 			.pollInterval(Duration.ofMillis(1))
-			.until(() -> this.counted.answers() == this.counted.acquisitions());
+			.until(() -> this.counted.replies() == this.counted.acquisitions());
 	}
 
 	static <T> T get(CompletionStage<T> stage) {

@@ -97,7 +97,7 @@ public abstract class AbstractFormerKeysContract extends AbstractTwoInstances {
 	}
 
 	@Test
-	void extensionAndShortestHoldCoverBothKeys() {
+	void extensionAndMinHoldCoverBothKeys() {
 		LockLease lease = this.here.acquire(this.both.withMinHold(Duration.ofSeconds(8)));
 		assertThat(lease.extend(Duration.ofSeconds(25))).isTrue();
 		assertThat(List.of(state(this.current), state(this.former)))

@@ -355,7 +355,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void leaseIsRenewedOnlyUntilItsLongestHoldIsOver() throws Exception {
+	void leaseIsRenewedOnlyUntilItsMaxHoldIsOver() throws Exception {
 		Duration maxHold = Duration.ofMillis(1000);
 		AtomicReference<Duration> lostAfter = new AtomicReference<>();
 		long start = System.nanoTime();
@@ -376,7 +376,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void leaseIsNeverLongerThanItsLongestHold() {
+	void leaseIsNeverLongerThanItsMaxHold() {
 		LockLease lease = this.here
 			.acquire(this.spec.withTtl(Duration.ofSeconds(10)).withMaxHold(Duration.ofMillis(400)));
 		assertThat(lease.remainingValidity()).isLessThan(Duration.ofMillis(400));
@@ -387,7 +387,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void longestHoldHasADefault() throws Exception {
+	void maxHoldHasADefault() throws Exception {
 		LockSettings settings = new LockSettings("capped", Duration.ofSeconds(10), Duration.ofSeconds(5), true,
 				Duration.ofMillis(400), ReleaseMode.SYNC, Duration.ofSeconds(1), Duration.ofSeconds(2), 32, null);
 		LockTemplate capped = new LockTemplate(createStore(), settings);
@@ -408,7 +408,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void extensionBeyondTheLongestHoldIsRefused() {
+	void extensionBeyondTheMaxHoldIsRefused() {
 		LockLease lease = this.here
 			.acquire(this.spec.withTtl(Duration.ofSeconds(1)).withMaxHold(Duration.ofSeconds(20)));
 		assertThat(lease.extend(Duration.ofSeconds(30))).isFalse();
@@ -421,7 +421,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void lockIsKeptForItsShortestHoldWithoutBlockingItsHolder() throws Exception {
+	void lockIsKeptForItsMinHoldWithoutBlockingItsHolder() throws Exception {
 		Duration minHold = Duration.ofMillis(1000);
 		long start = System.nanoTime();
 		LockLease lease = this.here.acquire(this.spec.withMinHold(minHold));
@@ -459,7 +459,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void shortestHoldMayExceedTheTimeToLive() {
+	void minHoldMayExceedTheTimeToLive() {
 		Duration minHold = Duration.ofMillis(900);
 		long start = System.nanoTime();
 		LockSpec kept = this.spec.withTtl(Duration.ofMillis(600)).withRenew(false).withMinHold(minHold);
@@ -471,7 +471,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void shortestHoldOutlivesTheInstance() {
+	void minHoldOutlivesTheInstance() {
 		Duration minHold = Duration.ofMillis(1200);
 		long start = System.nanoTime();
 		LockSpec kept = this.spec.withTtl(Duration.ofMillis(600)).withMinHold(minHold);
@@ -486,7 +486,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void shortestHoldEndsInTimeEvenIfItsInstanceHasStopped() throws Exception {
+	void minHoldEndsInTimeEvenIfItsInstanceHasStopped() throws Exception {
 		Duration minHold = Duration.ofMillis(1500);
 		LockSpec kept = this.spec.withTtl(Duration.ofMinutes(1)).withMinHold(minHold);
 		makeReadyToQueue();
@@ -494,9 +494,9 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 		LockLease held = this.here.acquire(kept);
 		List<Future<LockLease>> waiters = new ArrayList<>();
 		for (Duration waitTime : List.of(Duration.ofMillis(1200), Duration.ofSeconds(20))) {
-			long before = this.countedThere.answers();
+			long before = this.countedThere.replies();
 			waiters.add(this.threads.submit(() -> this.there.acquire(this.spec.withFair(true).withWaitTime(waitTime))));
-			Awaitility.await().until(() -> this.countedThere.answers() > before);
+			Awaitility.await().until(() -> this.countedThere.replies() > before);
 		}
 		assertThat(held.release()).isEqualTo(ReleaseOutcome.KEPT);
 		this.here.stop();
@@ -507,7 +507,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void releaseAfterTheShortestHoldFreesTheLockAtOnce() {
+	void releaseAfterTheMinHoldFreesTheLockAtOnce() {
 		LockLease lease = this.here.acquire(this.spec.withMinHold(Duration.ofMillis(200)));
 		Awaitility.await().pollDelay(Duration.ofMillis(220)).until(lease::isHeld);
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
@@ -516,7 +516,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void shortestHoldAppliesToWaitersOfTheSameInstanceToo() throws Exception {
+	void minHoldAppliesToWaitersOfTheSameInstanceToo() throws Exception {
 		LockSpec kept = this.spec.withMinHold(Duration.ofMillis(600)).withWaitTime(Duration.ofSeconds(5));
 		long start = System.nanoTime();
 		LockLease held = this.here.acquire(kept);
@@ -583,7 +583,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
-	void shortestHoldDoesNotApplyIfOneOfSeveralLocksIsBusy() {
+	void minHoldDoesNotApplyIfOneOfSeveralLocksIsBusy() {
 		List<LockSpec> specs = several("a", "b");
 		LockLease held = this.there.acquire(specs.get(1));
 		assertThat(this.here.tryAcquireAll(withMinHold(specs))).isEmpty();
@@ -855,7 +855,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void answersAfterTheGrantDoNotEndTheLease() throws Exception {
+	void repliesAfterTheGrantDoNotEndTheLease() throws Exception {
 		LockSpec patient = this.spec.withWaitTime(Duration.ofSeconds(20));
 		whileAllWaitersAskAgainAndAgain(() -> {
 			for (int i = 0; i < 200; i++) {
@@ -871,7 +871,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	@Tag("full")
-	void answersAfterTheGrantDoNotFreeAKeptLock() throws Exception {
+	void repliesAfterTheGrantDoNotFreeAKeptLock() throws Exception {
 		LockSpec patient = this.spec.withWaitTime(Duration.ofSeconds(20));
 		LockSpec kept = patient.withMinHold(Duration.ofMillis(400));
 		whileAllWaitersAskAgainAndAgain(() -> {
@@ -891,8 +891,8 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	/**
-	 * Run an action while all waiters ask the store again and again, so that questions
-	 * are under way when grants arrive.
+	 * Run an action while all waiters ask the store again and again, so that requests are
+	 * under way when grants arrive.
 	 */
 	private void whileAllWaitersAskAgainAndAgain(ThrowingRunnable action) throws Exception {
 		AtomicBoolean done = new AtomicBoolean();

@@ -240,7 +240,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
-	void renewalOfManyLeasesAnswersInOrder() {
+	void renewalOfManyLeasesRepliesInOrder() {
 		List<LeaseRequest> requests = new ArrayList<>();
 		List<RenewReply> expected = new ArrayList<>();
 		for (int i = 0; i < 50; i++) {
@@ -439,7 +439,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	@Test
-	void questionsAskedTogetherAreAnsweredInOrder() {
+	void requestsSentTogetherGetTheirRepliesInOrder() {
 		List<LeaseRequest> requests = IntStream.range(0, 60)
 			.mapToObj((i) -> new LeaseRequest(this.key + i, owner("b" + i), LONG))
 			.toList();

@@ -69,7 +69,7 @@ abstract class AbstractStartedStore {
 	}
 
 	/**
-	 * Return an owner token that is unique to this test, as messages for other tests may
+	 * Return an owner ID that is unique to this test, as messages for other tests may
 	 * still arrive.
 	 */
 	final String owner(String name) {

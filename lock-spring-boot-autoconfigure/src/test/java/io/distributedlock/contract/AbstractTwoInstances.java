@@ -131,7 +131,7 @@ abstract class AbstractTwoInstances {
 	}
 
 	/**
-	 * Wait until the given number of callers wait, and then for longer than a question
+	 * Wait until the given number of callers wait, and then for longer than a request
 	 * takes to reach the store. Callers of different instances may overtake each other if
 	 * they arrive closer together than that.
 	 */

@@ -23,7 +23,7 @@ public final class CountingStore implements LockStore {
 
 	private final AtomicLong acquisitions = new AtomicLong();
 
-	private final AtomicLong answers = new AtomicLong();
+	private final AtomicLong replies = new AtomicLong();
 
 	private final AtomicLong renewals = new AtomicLong();
 
@@ -50,10 +50,10 @@ public final class CountingStore implements LockStore {
 	}
 
 	/**
-	 * Return how many acquisitions were answered.
+	 * Return how many acquisitions got a reply.
 	 */
-	public long answers() {
-		return this.answers.get();
+	public long replies() {
+		return this.replies.get();
 	}
 
 	/**
@@ -77,7 +77,7 @@ public final class CountingStore implements LockStore {
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
 		this.acquisitions.incrementAndGet();
 		return this.delegate.acquire(request, enqueue).whenComplete((reply, failure) -> {
-			this.answers.incrementAndGet();
+			this.replies.incrementAndGet();
 			if (reply instanceof AcquireReply.Busy busy && busy.queued()) {
 				this.queued.incrementAndGet();
 			}

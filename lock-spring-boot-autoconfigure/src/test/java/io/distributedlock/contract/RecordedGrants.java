@@ -24,9 +24,9 @@ final class RecordedGrants implements StoreListener {
 	private final ConcurrentMap<String, Long> tokens = new ConcurrentHashMap<>();
 
 	/**
-	 * The token granted to each owner, or null if the latest answer was not a grant.
+	 * The token granted to each owner, or null if the latest reply was not a grant.
 	 */
-	private final Map<String, CompletionStage<@Nullable Long>> answers = new HashMap<>();
+	private final Map<String, CompletionStage<@Nullable Long>> replies = new HashMap<>();
 
 	private final Set<String> told = ConcurrentHashMap.newKeySet();
 
@@ -43,16 +43,16 @@ final class RecordedGrants implements StoreListener {
 	}
 
 	/**
-	 * Ask when the previous answer has arrived, unless it was a grant. In a Cluster each
+	 * Ask when the previous reply has arrived, unless it was a grant. In a Cluster each
 	 * node repeats the message, so the last one may arrive after the owner has released
-	 * the lock. Another question would then queue the owner again.
+	 * the lock. Another request would then queue the owner again.
 	 */
 	@Override
 	public synchronized void hinted(String owner) {
 		this.told.add(owner);
-		CompletionStage<@Nullable Long> previous = this.answers.getOrDefault(owner,
+		CompletionStage<@Nullable Long> previous = this.replies.getOrDefault(owner,
 				CompletableFuture.completedStage(null));
-		this.answers.put(owner, previous.thenCompose((token) -> (token != null) ? previous : ask(owner)));
+		this.replies.put(owner, previous.thenCompose((token) -> (token != null) ? previous : ask(owner)));
 	}
 
 	private CompletionStage<@Nullable Long> ask(String owner) {

@@ -54,7 +54,7 @@ class AsyncLockTemplateTests {
 
 	@AfterEach
 	void stop() {
-		this.store.answerAll();
+		this.store.replyToAll();
 		this.template.stop();
 		this.unhurried.stop();
 	}
@@ -62,7 +62,7 @@ class AsyncLockTemplateTests {
 	@Test
 	@Tag("full")
 	@Tag("timed")
-	void waitEndsInTimeWithoutBlockingTheCallerWhenTheStoreDoesNotAnswer() {
+	void waitEndsInTimeWithoutBlockingTheCallerWhenTheStoreDoesNotReply() {
 		this.template.start();
 		this.store.acquire = Fate.DELAY_REPLY;
 		for (Duration waitTime : List.of(Duration.ZERO, Duration.ofMillis(200))) {
@@ -99,7 +99,7 @@ class AsyncLockTemplateTests {
 		assertThat(waiter.cancel(false)).isTrue();
 		assertThat(this.store.holder("k")).isNotNull();
 		this.store.release = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		await().until(() -> this.store.holder("k") == null);
 	}
 
@@ -159,7 +159,7 @@ class AsyncLockTemplateTests {
 
 	@Test
 	@Tag("full")
-	void unansweredReleaseTimesOutAndIsRepeatedInTheBackground() {
+	void releaseWithoutAReplyTimesOutAndIsRepeatedInTheBackground() {
 		this.template.start();
 		LockLease lease = this.template.acquireAsync(this.spec).join();
 		this.store.release = Fate.DELAY_REPLY;
@@ -188,18 +188,18 @@ class AsyncLockTemplateTests {
 	}
 
 	@Test
-	void releaseReturnsTheOutcomeIfTheAnswerArrivesInTime() {
+	void releaseReturnsTheOutcomeIfTheReplyArrivesInTime() {
 		this.unhurried.start();
 		LockLease lease = this.unhurried.acquireAsync(this.spec).join();
 		this.store.release = Fate.DELAY_REPLY;
 		CompletableFuture<ReleaseOutcome> release = lease.releaseAsync().toCompletableFuture();
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(release).succeedsWithin(Duration.ofSeconds(20)).isEqualTo(ReleaseOutcome.RELEASED);
 	}
 
 	@Test
 	@Tag("full")
-	void stopEndsUnansweredReleases() {
+	void stopEndsReleasesWithoutAReply() {
 		this.template.start();
 		LockLease lease = this.template.acquireAsync(this.spec).join();
 		this.store.release = Fate.DELAY_REPLY;
@@ -218,7 +218,7 @@ class AsyncLockTemplateTests {
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.UNCONFIRMED);
 		CompletableFuture<Void> stop = CompletableFuture.runAsync(async::stop);
 		assertThatExceptionOfType(TimeoutException.class).isThrownBy(() -> stop.get(300, TimeUnit.MILLISECONDS));
-		this.store.answerAll();
+		this.store.replyToAll();
 		stop.get(5, TimeUnit.SECONDS);
 		assertThat(this.store.holder("k")).isNull();
 	}
@@ -263,12 +263,12 @@ class AsyncLockTemplateTests {
 			blocked.add(other.thenAccept((lease) -> this.template.acquire(patient).close()));
 		}
 		this.store.acquire = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		this.store.acquire = Fate.DELAY_REPLY;
 		this.template.acquireAsync(LockSpec.of("last").withWaitTime(Duration.ofSeconds(20)))
 			.thenAccept((lease) -> holderGoesOn.complete(null));
 		this.store.acquire = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		holderGoesOn.get(5, TimeUnit.SECONDS);
 		held.close();
 		CompletableFuture.allOf(blocked.toArray(CompletableFuture[]::new)).get(20, TimeUnit.SECONDS);

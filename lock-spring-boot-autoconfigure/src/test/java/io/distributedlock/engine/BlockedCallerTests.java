@@ -39,7 +39,7 @@ class BlockedCallerTests {
 	void stop() {
 		this.started.complete(null);
 		this.store.release = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		this.template.stop();
 	}
 

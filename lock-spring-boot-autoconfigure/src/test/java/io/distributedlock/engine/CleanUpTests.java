@@ -220,7 +220,7 @@ class CleanUpTests {
 	void asynchronousReleaseEndsWithItsReply() {
 		this.store.release = Fate.DELAY_REPLY;
 		CompletionStage<ReleaseOutcome> release = this.template.acquire(SPEC).releaseAsync();
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(release).succeedsWithin(PATIENCE).isEqualTo(ReleaseOutcome.RELEASED);
 		assertThatNothingIsLeft();
 	}
@@ -266,7 +266,7 @@ class CleanUpTests {
 	void lateGrantOfACancelledRequestLeavesNothing() {
 		this.store.acquire = Fate.DELAY_REQUEST;
 		this.template.acquireAsync(SPEC).cancel(false);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThatNothingIsLeft();
 	}
 
@@ -274,7 +274,7 @@ class CleanUpTests {
 	void lateFailureOfACancelledRequestLeavesNothing() {
 		this.store.acquire = Fate.FAIL_LATE;
 		this.template.acquireAsync(SPEC).cancel(false);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThatNothingIsLeft();
 	}
 
@@ -283,7 +283,7 @@ class CleanUpTests {
 		this.store.acquire = Fate.DELAY_REPLY;
 		CompletableFuture<LockLease> waiter = this.template.acquireAsync(SPEC);
 		this.onAcquired = () -> waiter.cancel(false);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThatNothingIsLeft();
 	}
 
@@ -324,8 +324,8 @@ class CleanUpTests {
 	void stopEndsTheTimerTheStoreAndAllDeadlines() {
 		LockEngine engine = engine();
 		AtomicBoolean ran = new AtomicBoolean();
-		((EngineServices) ReflectionTestUtils.getField(engine, "services")).deadlines().add(System.nanoTime() + LONG.toNanos(),
-				() -> ran.set(true));
+		((EngineServices) ReflectionTestUtils.getField(engine, "services")).deadlines()
+			.add(System.nanoTime() + LONG.toNanos(), () -> ran.set(true));
 		this.template.stop();
 		assertThat(ran).isTrue();
 		assertThat(engine).extracting("timer.executor.shutdown").isEqualTo(true);
@@ -365,7 +365,7 @@ class CleanUpTests {
 	private void assertThatTheStopWaitsForTheReplies() {
 		CompletableFuture<Void> stop = CompletableFuture.runAsync(this.template::stop);
 		await().during(Duration.ofMillis(100)).until(() -> this.store.releases.get() > 0 && !stop.isDone());
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(stop).succeedsWithin(PATIENCE);
 		assertThatNothingIsLeftInTheStore();
 	}
@@ -391,7 +391,8 @@ class CleanUpTests {
 			assertThatNothingIsLeftInTheStore();
 			assertThat(engine()).extracting("queues.parts", InstanceOfAssertFactories.LIST).containsOnly(Map.of());
 			assertThat(engine()).extracting("contenders.open", InstanceOfAssertFactories.MAP).isEmpty();
-			assertThat(engine()).extracting("services.deadlines.pending", InstanceOfAssertFactories.COLLECTION).isEmpty();
+			assertThat(engine()).extracting("services.deadlines.pending", InstanceOfAssertFactories.COLLECTION)
+				.isEmpty();
 			assertThat(engine()).extracting("backgroundReleases.queue", InstanceOfAssertFactories.COLLECTION).isEmpty();
 		});
 	}

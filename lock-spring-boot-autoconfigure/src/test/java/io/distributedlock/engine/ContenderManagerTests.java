@@ -29,7 +29,7 @@ import static org.mockito.Mockito.spy;
 
 /**
  * Tests for contenders that are closed while another thread starts them, or before the
- * store has answered.
+ * store has replied.
  */
 @Timeout(30)
 class ContenderManagerTests {
@@ -45,9 +45,12 @@ class ContenderManagerTests {
 	private final StoreHealth health = new StoreHealth(this.timer, new LockClock(), this.listeners,
 			() -> CompletableFuture.completedStage(null), 1_000_000_000L);
 
-	private final EngineServices services = new EngineServices(this.store, LockSettings.defaults(), new LockClock(), this.timer, new AsyncDeadlines(this.timer, new LockClock()), Runnable::run, new OwnerIds("test"), this.listeners, this.health, this.warnings);
+	private final EngineServices services = new EngineServices(this.store, LockSettings.defaults(), new LockClock(),
+			this.timer, new AsyncDeadlines(this.timer, new LockClock()), Runnable::run, new OwnerIds("test"),
+			this.listeners, this.health, this.warnings);
 
-	private final ContenderManager contenders = new ContenderManager(this.services, new BackgroundReleases(this.services), IgnoringListener::new);
+	private final ContenderManager contenders = new ContenderManager(this.services,
+			new BackgroundReleases(this.services), IgnoringListener::new);
 
 	private final QueueKey queueKey = QueueKey.of(LockSpec.of("k"), LockSettings.defaults());
 
@@ -108,7 +111,7 @@ class ContenderManagerTests {
 	}
 
 	@Test
-	void answerToAClosedContenderIsIgnored() {
+	void replyToAClosedContenderIsIgnored() {
 		this.store.locks.acquire(new LeaseRequest("k", "other@host/1:random#1", Duration.ofMinutes(1)), false);
 		this.store.acquire = Fate.LOSE_REQUEST;
 		Contender contender = this.contenders.create(this.queueKey, Duration.ZERO);
@@ -116,7 +119,7 @@ class ContenderManagerTests {
 		this.store.acquire = Fate.DELAY_REPLY;
 		this.contenders.ask(contender);
 		this.contenders.close(contender);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(contender.failure()).hasMessage("request lost");
 		assertThat(contender.holder()).isNull();
 	}
@@ -153,18 +156,18 @@ class ContenderManagerTests {
 	}
 
 	@Test
-	void waitingTimeInAQuestionIsNeverNegative() {
+	void waitingTimeInARequestIsNeverNegative() {
 		Contender contender = this.contenders.create(this.queueKey, Duration.ZERO);
 		contender.asks(100, 1000);
 		contender.asks(50, 1000);
-		assertThat(contender.question().waited()).isZero();
+		assertThat(contender.latestRequest().waited()).isZero();
 	}
 
 	private void assertIsForgotten(Contender contender) {
 		assertThat(this.contenders.find(contender.request().owner())).isNull();
 		int asked = this.store.acquisitions.size();
 		this.contenders.hinted(contender.request().owner());
-		assertThat(this.store.acquisitions).as("questions of a closed contender").hasSize(asked);
+		assertThat(this.store.acquisitions).as("requests of a closed contender").hasSize(asked);
 	}
 
 	private static final class IgnoringListener implements ContenderManager.Listener {
@@ -175,7 +178,7 @@ class ContenderManagerTests {
 		}
 
 		@Override
-		public void questionEnded(Contender contender) {
+		public void requestEndedWithoutGrant(Contender contender) {
 		}
 
 		@Override
@@ -183,7 +186,7 @@ class ContenderManagerTests {
 		}
 
 		@Override
-		public boolean answeredAfterGrant(Contender contender, boolean busy) {
+		public boolean replyAfterGrant(Contender contender, boolean busy) {
 			return false;
 		}
 

@@ -50,19 +50,19 @@ final class ControlledStore implements LockStore {
 		LOSE_REPLY,
 
 		/**
-		 * It takes effect, but there is no answer until {@link #answerAll()}.
+		 * It takes effect, but there is no reply until {@link #replyToAll()}.
 		 */
 		DELAY_REPLY,
 
 		/**
-		 * It takes effect, and is answered, only with {@link #answerAll()}: later calls
-		 * overtake it.
+		 * It takes effect, and gets its reply, only with {@link #replyToAll()}: later
+		 * calls overtake it.
 		 */
 		DELAY_REQUEST,
 
 		/**
 		 * It takes effect, and the caller is told that the outcome is unknown, only with
-		 * {@link #answerAll()}.
+		 * {@link #replyToAll()}.
 		 */
 		FAIL_LATE,
 
@@ -163,8 +163,8 @@ final class ControlledStore implements LockStore {
 	@Override
 	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
 		try {
-			CompletionStage<List<RenewReply>> answer = apply(this.renew, () -> this.locks.renew(requests));
-			return answer.thenApply((replies) -> replies.stream()
+			CompletionStage<List<RenewReply>> reply = apply(this.renew, () -> this.locks.renew(requests));
+			return reply.thenApply((replies) -> replies.stream()
 				.map((reply) -> this.unsureOfRenewal ? RenewReply.UNKNOWN : reply)
 				.toList());
 		}
@@ -233,36 +233,36 @@ final class ControlledStore implements LockStore {
 				yield CompletableFuture.failedStage(new LockStoreUnavailableException("reply lost", null));
 			}
 			case DELAY_REPLY -> {
-				CompletableFuture<T> answer = new CompletableFuture<>();
+				CompletableFuture<T> reply = new CompletableFuture<>();
 				CompletionStage<T> result = operation.get();
-				this.delayed.add(() -> result.thenAccept(answer::complete));
-				yield answer;
+				this.delayed.add(() -> result.thenAccept(reply::complete));
+				yield reply;
 			}
 			case DELAY_REQUEST -> {
-				CompletableFuture<T> answer = new CompletableFuture<>();
-				this.delayed.add(() -> operation.get().thenAccept(answer::complete));
-				yield answer;
+				CompletableFuture<T> reply = new CompletableFuture<>();
+				this.delayed.add(() -> operation.get().thenAccept(reply::complete));
+				yield reply;
 			}
 			case FAIL_LATE -> {
-				CompletableFuture<T> answer = new CompletableFuture<>();
+				CompletableFuture<T> reply = new CompletableFuture<>();
 				this.delayed.add(() -> {
 					operation.get();
-					answer.completeExceptionally(new LockStoreUnavailableException("reply lost", null));
+					reply.completeExceptionally(new LockStoreUnavailableException("reply lost", null));
 				});
-				yield answer;
+				yield reply;
 			}
 			case REFUSE -> CompletableFuture.failedStage(new LockStoreException("refused", null));
 			case CRASH -> throw new OutOfMemoryError("no thread for the call");
 		};
 	}
 
-	void answerNext() {
+	void replyToNext() {
 		this.delayed.remove().run();
 	}
 
-	void answerAll() {
-		for (Runnable answer = this.delayed.poll(); answer != null; answer = this.delayed.poll()) {
-			answer.run();
+	void replyToAll() {
+		for (Runnable reply = this.delayed.poll(); reply != null; reply = this.delayed.poll()) {
+			reply.run();
 		}
 	}
 

@@ -69,7 +69,7 @@ class HandOverTests {
 	@AfterEach
 	void stop() {
 		this.store.message = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		this.template.stop();
 		this.threads.shutdownNow();
 	}
@@ -120,7 +120,7 @@ class HandOverTests {
 		this.store.locks.release(OTHER);
 		await().during(Duration.ofMillis(100)).until(() -> !waiter.isDone());
 		this.store.acquire = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
 		assertThat(lease.remainingValidity()).isGreaterThan(TTL.dividedBy(2));
 		lease.close();
@@ -150,14 +150,14 @@ class HandOverTests {
 		await().until(waiter::isDone);
 		this.store.locks.release(OTHER);
 		assertThat(this.store.holder("k")).isEqualTo(owner());
-		this.store.answerAll();
+		this.store.replyToAll();
 		this.store.release = Fate.PASS;
 		await().until(() -> this.store.holder("k") == null);
 	}
 
 	@Test
 	@Tag("full")
-	void messageMayOvertakeTheAnswer() throws Exception {
+	void messageMayOvertakeTheReply() throws Exception {
 		this.store.locks.acquire(OTHER, false);
 		this.store.acquire = Fate.DELAY_REPLY;
 		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(this.spec));
@@ -165,19 +165,19 @@ class HandOverTests {
 		this.store.acquire = Fate.PASS;
 		this.store.locks.release(OTHER);
 		LockLease lease = waiter.get(1, TimeUnit.SECONDS);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(lease.isHeld()).isTrue();
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
 		assertThat(this.store.holder("k")).isNull();
 	}
 
 	@Test
-	void busyAnswerAfterACancellationLeavesNoPlaceInTheQueue() {
+	void busyReplyAfterACancellationLeavesNoPlaceInTheQueue() {
 		this.store.locks.acquire(OTHER, false);
 		this.store.acquire = Fate.DELAY_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> this.template.acquire(this.spec.withWaitTime(Duration.ofMillis(50))));
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThatTheQueueEmpties();
 	}
 
@@ -188,7 +188,7 @@ class HandOverTests {
 		Future<LockLease> waiter = this.threads
 			.submit(() -> this.template.acquire(this.spec.withWaitTime(RECHECK.plusMillis(100))));
 		await().until(() -> this.store.acquisitions.size() == 1);
-		// As without a subscription: the answer is "busy, not queued"
+		// As without a subscription: the reply is "busy, not queued"
 		this.store.queues = false;
 		await().until(waiter::isDone);
 		assertThat(this.store.acquisitions).hasSizeGreaterThan(1);
@@ -206,27 +206,27 @@ class HandOverTests {
 	}
 
 	@Test
-	void questionOvertakenByTheReleaseLeavesNoLock() throws Exception {
-		overtakeTheNextQuestion();
-		this.store.answerAll();
+	void requestOvertakenByTheReleaseLeavesNoLock() throws Exception {
+		overtakeTheNextRequest();
+		this.store.replyToAll();
 		await().until(() -> this.store.releases.get() > 1);
 		assertThat(this.store.holder("k")).isNull();
 	}
 
 	@Test
-	void questionOvertakenByTheReleaseLeavesNoPlaceInTheQueue() throws Exception {
-		overtakeTheNextQuestion();
+	void requestOvertakenByTheReleaseLeavesNoPlaceInTheQueue() throws Exception {
+		overtakeTheNextRequest();
 		this.store.locks.acquire(OTHER, false);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThatTheQueueEmpties();
 	}
 
 	@Test
-	void questionThatIsGrantedWhileTheHolderReleasesLeavesNothingBehind() throws Exception {
-		Future<LockLease> waiter = waitWithAQuestionUnderWay();
+	void requestThatIsGrantedWhileTheHolderReleasesLeavesNothingBehind() throws Exception {
+		Future<LockLease> waiter = waitWithARequestUnderWay();
 		this.store.locks.release(OTHER);
 		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
-		this.store.afterRelease = this.store::answerAll;
+		this.store.afterRelease = this.store::replyToAll;
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
 		await().until(() -> this.store.releases.get() > 1);
 		assertThat(this.store.holder("k")).isNull();
@@ -234,42 +234,42 @@ class HandOverTests {
 
 	/**
 	 * A waiter asks again, gets in by a message, and leaves before the store has read the
-	 * question.
+	 * request.
 	 */
-	private void overtakeTheNextQuestion() throws Exception {
-		Future<LockLease> waiter = waitWithAQuestionUnderWay();
+	private void overtakeTheNextRequest() throws Exception {
+		Future<LockLease> waiter = waitWithARequestUnderWay();
 		this.store.locks.release(OTHER);
 		assertThat(waiter.get(5, TimeUnit.SECONDS).release()).isEqualTo(ReleaseOutcome.RELEASED);
 		assertThat(this.store.holder("k")).isNull();
 	}
 
-	private Future<LockLease> waitWithAQuestionUnderWay() {
+	private Future<LockLease> waitWithARequestUnderWay() {
 		Future<LockLease> waiter = waitBehindAnother();
 		this.store.acquire = Fate.DELAY_REQUEST;
-		awaitTheNextQuestion();
+		awaitTheNextRequest();
 		this.store.acquire = Fate.PASS;
 		return waiter;
 	}
 
-	private void awaitTheNextQuestion() {
+	private void awaitTheNextRequest() {
 		int asked = this.store.acquisitions.size();
 		this.store.engine.checkAll();
 		await().until(() -> this.store.acquisitions.size() > asked);
 	}
 
 	@Test
-	void questionThatTheReleaseHasOvertakenDoesNotFreeALockThatIsToBeKept() throws Exception {
-		Future<LockLease> waiter = waitWithAQuestionUnderWay();
+	void requestThatTheReleaseHasOvertakenDoesNotFreeALockThatIsToBeKept() throws Exception {
+		Future<LockLease> waiter = waitWithARequestUnderWay();
 		this.store.locks.release(OTHER);
 		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
 		lease.keepFor(KEPT);
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
-		assertThatALateAnswerKeepsTheLock();
+		assertThatALateReplyKeepsTheLock();
 	}
 
 	@Test
-	void questionOfALeaseThatWasPassedOnDoesNotFreeALockThatIsToBeKept() throws Exception {
-		Future<LockLease> waiter = waitWithAQuestionUnderWay();
+	void requestOfALeaseThatWasPassedOnDoesNotFreeALockThatIsToBeKept() throws Exception {
+		Future<LockLease> waiter = waitWithARequestUnderWay();
 		Future<LockLease> next = this.threads.submit(() -> this.template.acquire(this.spec));
 		await().until(() -> waiting() == 2);
 		this.clock.suspend();
@@ -281,25 +281,25 @@ class HandOverTests {
 		assertThat(this.store.holder("k")).isEqualTo(owner);
 		passed.keepFor(KEPT);
 		assertThat(passed.release()).isEqualTo(ReleaseOutcome.KEPT);
-		assertThatALateAnswerKeepsTheLock();
+		assertThatALateReplyKeepsTheLock();
 	}
 
-	private void assertThatALateAnswerKeepsTheLock() {
-		this.store.answerAll();
+	private void assertThatALateReplyKeepsTheLock() {
+		this.store.replyToAll();
 		await().until(() -> this.store.kept.size() + this.store.releases.get() == 2);
 		assertThat(this.store.locks.inspect("k").toCompletableFuture().join().remaining())
 			.isBetween(KEPT.minusSeconds(15), KEPT);
 	}
 
 	@Test
-	void lateAnswerDoesNotEndTheLease() throws Exception {
+	void lateReplyDoesNotEndTheLease() throws Exception {
 		Future<LockLease> waiter = waitBehindAnother();
 		this.store.acquire = Fate.DELAY_REPLY;
-		awaitTheNextQuestion();
+		awaitTheNextRequest();
 		this.store.acquire = Fate.PASS;
 		this.store.locks.release(OTHER);
 		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(this.store.holder("k")).isEqualTo(owner());
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
 		assertThat(this.store.releases).hasValue(1);
@@ -307,7 +307,7 @@ class HandOverTests {
 
 	@Test
 	@Tag("full")
-	void forgedMessagesOnlyCauseQuestions() throws Exception {
+	void forgedMessagesOnlyCauseRequests() throws Exception {
 		LockLease held = this.template.acquire(this.spec);
 		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(this.spec.withFair(true)));
 		await().until(() -> this.store.acquisitions.size() == 2);
@@ -316,14 +316,14 @@ class HandOverTests {
 			this.store.engine.hinted(request.owner());
 		}
 		this.store.engine.hinted("");
-		this.store.engine.revoked("no owner token");
+		this.store.engine.revoked("no owner ID");
 		await().during(Duration.ofMillis(50)).until(() -> held.isHeld() && !waiter.isDone());
 		held.close();
 		waiter.get(5, TimeUnit.SECONDS).close();
 	}
 
 	@Test
-	void repeatedMessagesShareQuestions() throws Exception {
+	void repeatedMessagesShareRequests() throws Exception {
 		Future<LockLease> waiter = waitBehindAnother();
 		// From now on, only messages make the waiter ask
 		this.clock.suspend();
@@ -335,7 +335,7 @@ class HandOverTests {
 		this.store.message = Fate.LOSE_REQUEST;
 		this.store.locks.release(OTHER);
 		this.store.acquire = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(waiter.get(5, TimeUnit.SECONDS).isHeld()).as("asked once more after the last message").isTrue();
 	}
 
@@ -350,7 +350,7 @@ class HandOverTests {
 		this.store.locks.forceRelease("k");
 		this.store.locks.acquire(OTHER, false);
 		this.store.engine.revoked(owner());
-		this.store.answerAll();
+		this.store.replyToAll();
 		await().during(Duration.ofMillis(100)).until(() -> !waiter.isDone());
 		this.store.locks.release(OTHER);
 		waiter.get(5, TimeUnit.SECONDS).close();
@@ -372,15 +372,15 @@ class HandOverTests {
 		first.close();
 		LockLease second = next.get(5, TimeUnit.SECONDS);
 		assertThat(second.isHeld()).as("not asked for yet").isTrue();
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(second.isHeld()).isFalse();
 	}
 
 	@Test
-	void holderAsksWhenALateAnswerNamesAnotherHolder() throws Exception {
+	void holderAsksWhenALateReplyNamesAnotherHolder() throws Exception {
 		Future<LockLease> waiter = waitBehindAnother();
 		this.store.acquire = Fate.DELAY_REQUEST;
-		awaitTheNextQuestion();
+		awaitTheNextRequest();
 		this.store.acquire = Fate.PASS;
 		this.store.locks.release(OTHER);
 		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
@@ -388,7 +388,7 @@ class HandOverTests {
 		this.store.locks.forceRelease("k");
 		this.store.locks.acquire(OTHER, false);
 		assertThat(lease.isHeld()).as("not known yet").isTrue();
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(lease.isHeld()).isFalse();
 	}
 
@@ -456,7 +456,7 @@ class HandOverTests {
 		for (CompletableFuture<Optional<LockLease>> waiter : waiters) {
 			assertThat(waiter.get(10, TimeUnit.SECONDS)).isEmpty();
 		}
-		// An answer is fresh for 10 ms, and a slow machine starts the waiters slowly
+		// A reply is fresh for 10 ms, and a slow machine starts the waiters slowly
 		assertThat(this.store.acquisitions.size() + this.store.releases.get())
 			.isLessThan(100 + (int) (since(start).toMillis() * 4 / 10));
 	}
@@ -552,7 +552,7 @@ class HandOverTests {
 
 	@Test
 	@Tag("full")
-	void callWithATinyWaitTimeNeedsNoAnswerIfItsInstanceHoldsTheLock() throws Exception {
+	void callWithATinyWaitTimeNeedsNoReplyIfItsInstanceHoldsTheLock() throws Exception {
 		LockLease held = this.template.acquire(this.spec);
 		long start = System.nanoTime();
 		this.threads.submit(() -> {
@@ -574,7 +574,7 @@ class HandOverTests {
 		Future<Optional<LockLease>> second = this.threads
 			.submit(() -> patient.tryAcquire(this.spec.withWaitTime(Duration.ofMillis(50))));
 		Awaitility.await().pollDelay(Duration.ofMillis(200)).until(() -> !second.isDone());
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(first.get(5, TimeUnit.SECONDS).isHeld()).isTrue();
 		assertThat(second.get(1, TimeUnit.SECONDS)).isEmpty();
 		patient.stop();
@@ -649,7 +649,7 @@ class HandOverTests {
 	}
 
 	/**
-	 * Return the owner token of the latest acquisition.
+	 * Return the owner ID of the latest acquisition.
 	 */
 	private String owner() {
 		return List.copyOf(this.store.acquisitions).get(this.store.acquisitions.size() - 1).owner();

@@ -63,15 +63,15 @@ class HeldLeaseTests {
 	}
 
 	@Test
-	void validityCountsFromTheRequestAndNotFromTheAnswer() {
-		long answeredAt = INTERVAL + Duration.ofMillis(500).toNanos();
-		assertThat(this.lease.confirm(INTERVAL, TTL, answeredAt)).isTrue();
-		assertThat(this.lease.remainingValidity(answeredAt))
+	void validityCountsFromTheRequestAndNotFromTheReply() {
+		long repliedAt = INTERVAL + Duration.ofMillis(500).toNanos();
+		assertThat(this.lease.confirm(INTERVAL, TTL, repliedAt)).isTrue();
+		assertThat(this.lease.remainingValidity(repliedAt))
 			.isEqualTo(TTL.minusMillis(500).minus(TTL.dividedBy(100)).minusMillis(2));
 	}
 
 	@Test
-	void lateAnswerDoesNotReviveTheLease() {
+	void lateReplyDoesNotReviveTheLease() {
 		long end = RenewableLease.endOfValidity(0, TTL);
 		assertThat(this.lease.isHeld(end - 1)).isTrue();
 		assertThat(this.lease.confirm(end - 1, TTL, end)).isFalse();
@@ -79,7 +79,7 @@ class HeldLeaseTests {
 	}
 
 	@Test
-	void answersOutOfOrderNeverShortenTheLease() {
+	void repliesOutOfOrderNeverShortenTheLease() {
 		assertThat(this.lease.confirm(2 * INTERVAL, TTL, 2 * INTERVAL + LATE)).isTrue();
 		assertThat(this.lease.confirm(INTERVAL, TTL, 2 * INTERVAL + 2 * LATE)).isTrue();
 		assertThat(this.lease.isHeld(RenewableLease.endOfValidity(2 * INTERVAL, TTL) - 1)).isTrue();

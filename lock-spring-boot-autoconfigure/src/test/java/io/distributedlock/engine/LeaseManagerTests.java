@@ -74,7 +74,7 @@ class LeaseManagerTests {
 		this.store.acquire = Fate.PASS;
 		this.store.renew = Fate.PASS;
 		this.store.release = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 	}
 
 	@ParameterizedTest
@@ -145,23 +145,23 @@ class LeaseManagerTests {
 	 * was prepared, or the command had to be sent again.
 	 */
 	@Test
-	void renewalOvertakenByTheReleaseDoesNotProlongTheShortestHold() {
+	void renewalOvertakenByTheReleaseDoesNotProlongTheMinHold() {
 		this.store.renew = Fate.DELAY_REQUEST;
 		LockLease lease = this.template.acquire(this.spec.withTtl(SHORTEST_HOLD).withMinHold(SHORTEST_HOLD));
 		await().until(() -> !this.store.renewals.isEmpty());
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
-		this.store.answerAll();
-		assertKeptForTheRestOfTheShortestHold();
+		this.store.replyToAll();
+		assertKeptForTheRestOfTheMinHold();
 	}
 
 	@Test
-	void unansweredRenewalDoesNotProlongTheShortestHold() {
+	void renewalWithoutAReplyDoesNotProlongTheMinHold() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(SHORTEST_HOLD));
 		this.store.renew = Fate.FAIL_LATE;
 		this.store.engine.checkAll();
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
-		this.store.answerAll();
-		assertKeptForTheRestOfTheShortestHold();
+		this.store.replyToAll();
+		assertKeptForTheRestOfTheMinHold();
 	}
 
 	/**
@@ -169,29 +169,29 @@ class LeaseManagerTests {
 	 * those on the new connection.
 	 */
 	@Test
-	void renewalOnABrokenConnectionDoesNotKeepTheLockForLongerThanItsShortestHold() {
+	void renewalOnABrokenConnectionDoesNotKeepTheLockForLongerThanItsMinHold() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(SHORTEST_HOLD));
 		this.store.renew = Fate.FAIL_LATE;
 		this.store.engine.checkAll();
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
-		this.store.answerAll();
+		this.store.replyToAll();
 		await().until(() -> this.store.kept.size() == 2);
 		this.store.locks.renew(List.of(new LeaseRequest("k", this.store.holder("k"), LONG)));
 		await().until(() -> state().remaining().compareTo(SHORTEST_HOLD) <= 0);
 	}
 
 	@Test
-	void questionAfterLostMessagesDoesNotProlongTheShortestHold() {
+	void requestAfterLostMessagesDoesNotProlongTheMinHold() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(SHORTEST_HOLD));
 		this.store.renew = Fate.DELAY_REQUEST;
 		this.store.engine.checkAll();
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
-		this.store.answerAll();
-		assertKeptForTheRestOfTheShortestHold();
+		this.store.replyToAll();
+		assertKeptForTheRestOfTheMinHold();
 	}
 
 	@Test
-	void extensionOvertakenByTheReleaseDoesNotProlongTheShortestHold() throws Exception {
+	void extensionOvertakenByTheReleaseDoesNotProlongTheMinHold() throws Exception {
 		LockLease lease = this.template
 			.acquire(this.spec.withTtl(Duration.ofSeconds(2)).withMinHold(SHORTEST_HOLD).withRenew(false));
 		this.store.renew = Fate.DELAY_REQUEST;
@@ -200,8 +200,8 @@ class LeaseManagerTests {
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
 		assertThatExceptionOfType(ExecutionException.class).isThrownBy(extension::get)
 			.withCauseInstanceOf(LockStoreUnavailableException.class);
-		this.store.answerAll();
-		assertKeptForTheRestOfTheShortestHold();
+		this.store.replyToAll();
+		assertKeptForTheRestOfTheMinHold();
 	}
 
 	@Test
@@ -214,7 +214,7 @@ class LeaseManagerTests {
 		this.store.engine.checkAll();
 		lease.close();
 		LockLease passed = next.get(5, TimeUnit.SECONDS);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(passed.isHeld()).isTrue();
 		assertThat(this.store.holder("k")).isNotNull();
 		assertThat(this.store.releases).hasValue(0);
@@ -235,11 +235,11 @@ class LeaseManagerTests {
 		this.store.locks.forceRelease("k");
 		assertThatExceptionOfType(ExecutionException.class).isThrownBy(extension::get);
 		assertThat(passed.isHeld()).isTrue();
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(passed.isHeld()).isFalse();
 	}
 
-	private void assertKeptForTheRestOfTheShortestHold() {
+	private void assertKeptForTheRestOfTheMinHold() {
 		await().until(() -> this.store.kept.size() == 2);
 		assertThat(state().remaining()).isLessThanOrEqualTo(SHORTEST_HOLD);
 	}
@@ -269,7 +269,7 @@ class LeaseManagerTests {
 	}
 
 	@Test
-	void leaseWithALongestHoldIsPassedOnOnlyWhileMostOfItIsLeft() throws Exception {
+	void leaseWithAMaxHoldIsPassedOnOnlyWhileMostOfItIsLeft() throws Exception {
 		LockSpec brief = this.spec.withTtl(Duration.ofSeconds(10)).withMaxHold(Duration.ofSeconds(1));
 		LockLease lease = this.template.acquire(brief);
 		Future<LockLease> next = waitFor(brief);

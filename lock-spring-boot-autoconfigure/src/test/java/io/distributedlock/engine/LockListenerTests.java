@@ -56,7 +56,7 @@ class LockListenerTests {
 
 	@AfterEach
 	void stop() {
-		this.store.answerAll();
+		this.store.replyToAll();
 		this.template.stop();
 		this.threads.shutdownNow();
 	}
@@ -319,7 +319,7 @@ class LockListenerTests {
 
 	@Test
 	@Tag("full")
-	void storeThatGivesNoAnswerIsDegraded() {
+	void storeThatGivesNoReplyIsDegraded() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> this.template.acquire(SPEC.withWaitTime(Duration.ofMillis(50))));

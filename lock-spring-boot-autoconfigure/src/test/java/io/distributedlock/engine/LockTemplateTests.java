@@ -76,7 +76,7 @@ class LockTemplateTests {
 
 	/**
 	 * A lock that is lost soon. It has a wait time, because on a busy machine the first
-	 * answer may take longer than such a short lease.
+	 * reply may take longer than such a short lease.
 	 */
 	private final LockSpec hard = LockSpec.of("k").withTtl(Duration.ofMillis(400)).withRenew(false);
 
@@ -89,14 +89,14 @@ class LockTemplateTests {
 
 	@AfterEach
 	void stop() {
-		this.store.answerAll();
+		this.store.replyToAll();
 		this.template.stop();
 		this.threads.shutdownNow();
 	}
 
 	@Test
 	@Tag("full")
-	void waitEndsInTimeWhenTheStoreDoesNotAnswer() {
+	void waitEndsInTimeWhenTheStoreDoesNotReply() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		for (Duration waitTime : List.of(Duration.ZERO, Duration.ofMillis(200))) {
 			List<Duration> waits = new ArrayList<>();
@@ -116,7 +116,7 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
-	void waiterUsesAnAnswerThatArrivesWhileItGivesUp() {
+	void waiterUsesAReplyThatArrivesWhileItGivesUp() {
 		LockTemplate patient = new LockTemplate(this.store, new LockSettings("patient", Duration.ofSeconds(10),
 				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(5), Duration.ofMillis(300), 32));
 		patient.start();
@@ -124,7 +124,7 @@ class LockTemplateTests {
 			this.store.acquire = Fate.DELAY_REPLY;
 			this.threads.execute(() -> {
 				while (!Thread.currentThread().isInterrupted()) {
-					this.store.answerAll();
+					this.store.replyToAll();
 				}
 			});
 			long end = System.nanoTime() + Duration.ofSeconds(5).toNanos();
@@ -141,7 +141,7 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
-	void waiterDoesNotFailBecauseOfTheUnansweredQuestionOfACancelledOne() throws Exception {
+	void waiterDoesNotFailBecauseOfThePendingRequestOfACancelledOne() throws Exception {
 		LockTemplate patient = new LockTemplate(this.store, new LockSettings("patient", Duration.ofSeconds(10),
 				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(5), Duration.ofMillis(300), 32));
 		patient.start();
@@ -150,7 +150,7 @@ class LockTemplateTests {
 			this.store.acquire = Fate.DELAY_REPLY;
 			this.threads.execute(() -> {
 				while (!Thread.currentThread().isInterrupted()) {
-					this.store.answerAll();
+					this.store.replyToAll();
 				}
 			});
 			long end = System.nanoTime() + Duration.ofSeconds(2).toNanos();
@@ -214,7 +214,7 @@ class LockTemplateTests {
 	}
 
 	@Test
-	void unansweredAcquisitionIsReleasedInTheBackground() {
+	void acquisitionWithoutAReplyIsReleasedInTheBackground() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> this.template.acquire(this.spec));
@@ -229,7 +229,7 @@ class LockTemplateTests {
 			.isThrownBy(() -> this.template.acquire(this.spec));
 		assertThat(this.store.holder("k")).isNotNull();
 		this.store.release = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		await().until(() -> this.store.holder("k") == null);
 	}
 
@@ -266,14 +266,14 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
-	void answerThatTookLongerThanTheTtlIsNotTrusted() {
+	void replyThatTookLongerThanTheTtlIsNotTrusted() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		Future<LockLease> waiter = this.threads.submit(() -> this.template
 			.acquire(this.spec.withTtl(Duration.ofMillis(100)).withWaitTime(Duration.ofSeconds(10))));
 		await().until(() -> !this.store.acquisitions.isEmpty());
 		await().pollDelay(Duration.ofMillis(120)).until(() -> true);
 		this.store.acquire = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		await().until(waiter::isDone);
 		assertThat(this.store.acquisitions).hasSizeGreaterThan(1);
 	}
@@ -302,7 +302,7 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
-	void releaseWaitsForAnAnswerNoLongerThanItsTimeout() {
+	void releaseWaitsForAReplyNoLongerThanItsTimeout() {
 		LockLease lease = this.template.acquire(this.spec);
 		this.store.release = Fate.DELAY_REPLY;
 		long start = System.nanoTime();
@@ -400,8 +400,8 @@ class LockTemplateTests {
 		this.store.renew = Fate.LOSE_REQUEST;
 		await().pollInterval(Duration.ofMillis(1)).until(() -> !lease.isHeld());
 		assertThat(this.store.holder("k")).as("holder in the store when the loss is signalled").isEqualTo(owner);
-		this.store.answerAll();
-		assertThat(lease.isHeld()).as("held again after a late answer").isFalse();
+		this.store.replyToAll();
+		assertThat(lease.isHeld()).as("held again after a late reply").isFalse();
 		await().untilAsserted(() -> assertThat(output).contains("Lost lock 'k'"));
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.LOST);
 	}
@@ -421,7 +421,7 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
-	void logNamesTheLongestHoldWhenItEndsALease(CapturedOutput output) {
+	void logNamesTheMaxHoldWhenItEndsALease(CapturedOutput output) {
 		LockLease lease = this.template
 			.acquire(this.spec.withTtl(Duration.ofMillis(600)).withMaxHold(Duration.ofMillis(800)));
 		await().until(() -> !lease.isHeld());
@@ -714,7 +714,7 @@ class LockTemplateTests {
 	 * that is faster than the engine.
 	 */
 	@Test
-	void lockReleasedDuringTheStopIsKeptForItsShortestHold() {
+	void lockReleasedDuringTheStopIsKeptForItsMinHold() {
 		Map<String, LockLease> leases = new ConcurrentHashMap<>();
 		LockTemplate stopping = new LockTemplate(this.store, LockSettings.defaults(), List.of(new LockListener() {
 
@@ -779,7 +779,7 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
-	void releaseOfManyLocksTakesOneTimeoutIfTheStoreDoesNotAnswer() {
+	void releaseOfManyLocksTakesOneTimeoutIfTheStoreDoesNotReply() {
 		List<LockSpec> specs = IntStream.range(0, 20).mapToObj((i) -> this.spec.withKey("k" + i)).toList();
 		LockLeases leases = this.template.acquireAll(specs);
 		this.store.release = Fate.DELAY_REPLY;
@@ -839,7 +839,7 @@ class LockTemplateTests {
 	}
 
 	@Test
-	void unansweredExtensionDoesNotChangeTheLease() {
+	void extensionWithoutAReplyDoesNotChangeTheLease() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(10)).withRenew(false));
 		this.store.renew = Fate.DELAY_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class)

@@ -93,7 +93,7 @@ class MaxWaitersTests {
 		holdElsewhere();
 		this.store.acquire = Fate.DELAY_REPLY;
 		List<CompletableFuture<LockLease>> callers = call(5, KEY);
-		this.store.answerAll();
+		this.store.replyToAll();
 		soon().until(() -> callers.subList(2, 5).stream().allMatch(CompletableFuture::isCompletedExceptionally));
 		assertThat(callers.subList(0, 2)).noneMatch(CompletableFuture::isDone);
 	}
@@ -102,7 +102,7 @@ class MaxWaitersTests {
 	void readersOfAFreeLockAreNoWaiters() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		List<CompletableFuture<LockLease>> readers = call(10, KEY.withMode(LockMode.SHARED));
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(readers).allMatch((reader) -> reader.join().isHeld());
 	}
 

@@ -205,7 +205,7 @@ class OverloadTests {
 	private void heal() {
 		this.store.acquire = Fate.PASS;
 		this.store.release = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 	}
 
 	private void advance(long millis) {

@@ -98,7 +98,7 @@ class PausedJvmTests {
 
 	private void reply() {
 		this.store.acquire = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 	}
 
 	private void assertGranted(CompletableFuture<LockLease> call) {

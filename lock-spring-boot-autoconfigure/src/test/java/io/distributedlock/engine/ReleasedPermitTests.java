@@ -93,7 +93,7 @@ class ReleasedPermitTests {
 		CompletableFuture<LockLease> next = arrive();
 		this.store.acquisitions.clear();
 		this.held.release();
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(next).succeedsWithin(TIMEOUT);
 		assertThat(this.store.acquisitions).isEmpty();
 	}

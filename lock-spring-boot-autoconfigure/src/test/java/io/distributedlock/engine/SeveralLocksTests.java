@@ -95,10 +95,10 @@ class SeveralLocksTests {
 		this.store.acquire = ControlledStore.Fate.DELAY_REPLY;
 		CompletableFuture<LockLeases> all = acquire(blocking, items(300));
 		Awaitility.await().until(() -> !this.store.acquisitions.isEmpty());
-		this.store.answerNext();
+		this.store.replyToNext();
 		Awaitility.await().until(() -> this.locks.activity(0).waiting() == 299);
 		Awaitility.await().until(() -> {
-			this.store.answerAll();
+			this.store.replyToAll();
 			return all.isDone();
 		});
 		assertThat(all.join()).hasSize(300).allMatch(LockLease::isHeld);

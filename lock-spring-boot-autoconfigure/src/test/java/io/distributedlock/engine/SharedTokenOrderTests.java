@@ -65,7 +65,7 @@ class SharedTokenOrderTests {
 		CompletableFuture<LockLease> later = this.locks.acquireAsync(PERMIT);
 		this.clock.step(Duration.ofMinutes(59));
 		first.cancel(true);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(later.join().fencingToken()).isGreaterThan(between);
 	}
 
@@ -76,7 +76,7 @@ class SharedTokenOrderTests {
 		CompletableFuture<LockLease> later = this.locks.acquireAsync(PERMIT);
 		// A cancellation claims its waiter before it takes it out of the queue
 		assertThat(this.waiters.subList(0, 2)).allMatch(Waiter::claim);
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(later.join().fencingToken()).isGreaterThan(between);
 	}
 
@@ -92,11 +92,11 @@ class SharedTokenOrderTests {
 		this.clock.step(Duration.ofMinutes(59));
 		Contender place = this.waiters.get(1).contender();
 		writer.release();
-		await().until(() -> !place.isAnswered());
+		await().until(() -> !place.hasReply());
 		first.cancel(true);
 		assertThat(place.waiter()).isSameAs(this.waiters.get(3));
 		await().until(() -> {
-			this.store.answerAll();
+			this.store.replyToAll();
 			return heir.isDone();
 		});
 		assertThat(heir.join().isHeld()).isTrue();

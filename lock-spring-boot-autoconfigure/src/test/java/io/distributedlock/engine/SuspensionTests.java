@@ -63,7 +63,7 @@ class SuspensionTests {
 	void stop() {
 		this.store.renew = Fate.PASS;
 		this.store.acquire = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		this.template.stop();
 		this.threads.shutdownNow();
 	}
@@ -165,7 +165,7 @@ class SuspensionTests {
 		await().until(() -> this.store.holder("k") != null);
 		suspendUntilAnotherHoldsTheLock();
 		this.store.acquire = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		await().during(Duration.ofMillis(200)).until(() -> !waiter.isDone());
 		this.store.locks.release(OTHER);
 		assertThat(waiter.get(10, TimeUnit.SECONDS).isHeld()).isTrue();
@@ -182,10 +182,10 @@ class SuspensionTests {
 		assertThat(lease.isHeld()).isTrue();
 		assertThat(this.store.locks.inspect("k").toCompletableFuture().join().remaining())
 			.isGreaterThanOrEqualTo(lease.remainingValidity());
-		int questions = this.store.renewals.size();
+		int requests = this.store.renewals.size();
 		assertThat(lease.isHeld()).isTrue();
 		this.template.ensureNoneLost();
-		assertThat(this.store.renewals).as("questions after the first").hasSize(questions);
+		assertThat(this.store.renewals).as("requests after the first").hasSize(requests);
 		assertThat(output).containsOnlyOnce("This machine was suspended, or its clock was set");
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
 	}
@@ -195,16 +195,16 @@ class SuspensionTests {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(10)));
 		for (Duration change : List.of(Duration.ofDays(1), Duration.ofDays(-2), Duration.ofMillis(50))) {
 			this.clock.setDay(change);
-			int questions = this.store.renewals.size();
+			int requests = this.store.renewals.size();
 			assertThat(lease.isHeld()).isTrue();
-			assertThat(this.store.renewals).hasSizeGreaterThan(questions);
+			assertThat(this.store.renewals).hasSizeGreaterThan(requests);
 			assertThat(lease.remainingValidity()).isBetween(Duration.ofSeconds(3), Duration.ofSeconds(10));
 		}
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
 	}
 
 	@Test
-	void leaseIsNotTrustedUntilTheStoreHasAnswered() {
+	void leaseIsNotTrustedUntilTheStoreHasReplied() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(10)));
 		this.store.renew = Fate.LOSE_REQUEST;
 		this.clock.setDay(Duration.ofMinutes(1));
@@ -231,7 +231,7 @@ class SuspensionTests {
 			scheduler.dispose();
 		}
 		this.store.renew = Fate.PASS;
-		this.store.answerAll();
+		this.store.replyToAll();
 		assertThat(lease.isHeld()).isTrue();
 		lease.close();
 	}

@@ -265,7 +265,7 @@ final class WebShop implements AutoCloseable {
 
 		@Bean
 		@ConditionalOnProperty("test.handler")
-		LockFailureHandler answerWithNothing() {
+		LockFailureHandler replyWithNothing() {
 			return (reason, invocation) -> null;
 		}
 

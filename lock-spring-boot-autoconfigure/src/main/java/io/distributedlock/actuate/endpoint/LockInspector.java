@@ -241,14 +241,18 @@ public final class LockInspector {
 	 * Call the store and wait up to two seconds for its answer.
 	 */
 	static <T> T await(Supplier<CompletionStage<T>> call) {
-		return Futures.await(call.get(), TIMEOUT, (interrupt) -> new LockStoreUnavailableException("Interrupted while waiting for the store", interrupt), LockInspector::translate);
+		return Futures.await(call.get(), TIMEOUT,
+				(interrupt) -> new LockStoreUnavailableException("Interrupted while waiting for the store", interrupt),
+				LockInspector::translate);
 	}
 
 	private static LockStoreException translate(Exception ex) {
 		if (ex instanceof TimeoutException) {
-			return new LockStoreUnavailableException("The store gave no reply within %d ms".formatted(TIMEOUT.toMillis()), ex);
+			return new LockStoreUnavailableException(
+					"The store gave no reply within %d ms".formatted(TIMEOUT.toMillis()), ex);
 		}
-		return (ex.getCause() instanceof LockStoreException failure) ? failure : new LockStoreException("The store has failed: " + ex.getCause(), ex.getCause());
+		return (ex.getCause() instanceof LockStoreException failure) ? failure
+				: new LockStoreException("The store has failed: " + ex.getCause(), ex.getCause());
 	}
 
 	static <T> List<T> awaitAll(Stream<CompletionStage<T>> calls) {
