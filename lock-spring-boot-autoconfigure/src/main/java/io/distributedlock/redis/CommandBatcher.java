@@ -15,7 +15,6 @@ import java.util.function.UnaryOperator;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.internal.Futures;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.redis.internal.Replies;
@@ -279,14 +278,7 @@ final class CommandBatcher {
 		CompletableFuture.completedStage(this.connection)
 			.thenApply(Supplier::get)
 			.thenCompose((commands) -> this.movingSlot.run(commands, command))
-			.whenComplete((reply, again) -> {
-				if (again != null) {
-					command.reply().completeExceptionally(Futures.unwrap(again));
-				}
-				else {
-					command.reply().complete(reply);
-				}
-			});
+			.whenComplete(command::complete);
 	}
 
 	private void answer(LockCommand command, Object reply) {

@@ -5,8 +5,10 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
+import io.distributedlock.internal.Futures;
 import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.store.LeaseRequest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Command that acquires or releases one lock, with its reply.
@@ -131,6 +133,18 @@ final class LockCommand {
 	 */
 	CompletableFuture<Object> reply() {
 		return this.reply;
+	}
+
+	/**
+	 * End the command with the outcome of a script that has run in its place.
+	 */
+	void complete(@Nullable Object result, @Nullable Throwable failure) {
+		if (failure != null) {
+			this.reply.completeExceptionally(Futures.unwrap(failure));
+		}
+		else {
+			this.reply.complete(result);
+		}
 	}
 
 	static byte[] bytes(String text) {

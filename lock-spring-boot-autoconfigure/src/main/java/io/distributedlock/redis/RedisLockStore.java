@@ -12,7 +12,6 @@ import java.util.stream.IntStream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.HintSubscription;
@@ -176,14 +175,7 @@ public final class RedisLockStore implements LockStore {
 		current
 			.run(MARK, ScriptOutputType.MULTI, (List<Object> reply) -> reply, new byte[][] { command.lock() },
 					command.owner(), command.ttl())
-			.whenComplete((reply, failure) -> {
-				if (failure != null) {
-					command.reply().completeExceptionally(Futures.unwrap(failure));
-				}
-				else {
-					command.reply().complete(reply);
-				}
-			});
+			.whenComplete(command::complete);
 	}
 
 	/**
@@ -268,7 +260,7 @@ public final class RedisLockStore implements LockStore {
 		LockCommand command = new LockCommand(Action.RELEASE, this.keys, request);
 		current.batcher().send(command);
 		return command.reply().thenApply((reply) -> {
-			Released released = Released.of(number(reply));
+			Released released = Released.of((Long) reply);
 			this.turns.plan(request.key(), request.permits(), released.keptMillis());
 			if (released.held() && current.factory().watchesPrimary()) {
 				this.recent.add(request, System.nanoTime());
@@ -282,7 +274,7 @@ public final class RedisLockStore implements LockStore {
 		if (request.permits() > 1) {
 			LockCommand command = new LockCommand(Action.KEEP, this.keys, request);
 			session().batcher().send(command);
-			return command.reply().thenApply((reply) -> number(reply) == 1);
+			return command.reply().thenApply((reply) -> (Long) reply == 1);
 		}
 		byte[] owner = LockCommand.bytes(request.owner());
 		byte[] ttl = LockCommand.millis(request.ttl());
@@ -484,10 +476,6 @@ public final class RedisLockStore implements LockStore {
 			throw new LockStoreUnavailableException("The Redis lock store is not started", null);
 		}
 		return current;
-	}
-
-	private static long number(Object reply) {
-		return (Long) reply;
 	}
 
 }

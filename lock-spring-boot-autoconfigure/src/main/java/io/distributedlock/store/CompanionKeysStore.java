@@ -9,19 +9,21 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Shows the engine one lock where the store has several keys: the current one, and those
- * under which earlier versions hold the same lock. Requests without a
+ * Shows the engine one lock where the store has several keys. The further keys are its
+ * <em>companion keys</em>: the former keys under which earlier versions hold the same
+ * lock, or the keys of a {@linkplain TokenUse use of a lock token}. Requests without a
  * {@link CompanionKeysClaim} go to the store unchanged. A store may throw its exceptions,
  * but the engine gets them as failed stages.
  * <p>
  * {@link #inspect} and {@link #forceRelease} get only the current key. The former keys
- * come from the {@link FormerKeyOwnerIds token of the holder}, or, as earlier versions
+ * come from the {@linkplain FormerKeyOwnerIds holder's owner ID}, or, as earlier versions
  * name none, from the requests that this instance has lately found busy.
  *
  * @since 0.1.0
@@ -53,7 +55,7 @@ public final class CompanionKeysStore implements LockStore {
 
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
-		try {
+		return staged(() -> {
 			CompanionKeysClaim claim = request.companionKeys();
 			if (claim == null) {
 				return this.store.acquire(request, enqueue);
@@ -66,20 +68,12 @@ public final class CompanionKeysStore implements LockStore {
 				}
 				return reply;
 			});
-		}
-		catch (RuntimeException ex) {
-			return CompletableFuture.failedStage(ex);
-		}
+		});
 	}
 
 	@Override
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
-		try {
-			return recheckAll(requests);
-		}
-		catch (RuntimeException ex) {
-			return CompletableFuture.failedStage(ex);
-		}
+		return staged(() -> recheckAll(requests));
 	}
 
 	private CompletionStage<List<AcquireReply>> recheckAll(List<LeaseRequest> requests) {
@@ -101,12 +95,7 @@ public final class CompanionKeysStore implements LockStore {
 
 	@Override
 	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
-		try {
-			return renewAll(requests);
-		}
-		catch (RuntimeException ex) {
-			return CompletableFuture.failedStage(ex);
-		}
+		return staged(() -> renewAll(requests));
 	}
 
 	private CompletionStage<List<RenewReply>> renewAll(List<LeaseRequest> requests) {
@@ -138,20 +127,26 @@ public final class CompanionKeysStore implements LockStore {
 			// The engine releases whatever it has given up, but the success has happened
 			return CompletableFuture.completedStage(true);
 		}
-		try {
+		return staged(() -> {
 			CompanionKeysClaim claim = request.companionKeys();
 			return (claim != null) ? keys(request, claim).release() : this.store.release(request);
-		}
-		catch (RuntimeException ex) {
-			return CompletableFuture.failedStage(ex);
-		}
+		});
 	}
 
 	@Override
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
-		try {
+		return staged(() -> {
 			CompanionKeysClaim claim = request.companionKeys();
 			return (claim != null) ? keys(request, claim).keep() : this.store.keep(request);
+		});
+	}
+
+	/**
+	 * Turn an exception that an operation throws into a failed stage.
+	 */
+	private static <T> CompletionStage<T> staged(Supplier<CompletionStage<T>> operation) {
+		try {
+			return operation.get();
 		}
 		catch (RuntimeException ex) {
 			return CompletableFuture.failedStage(ex);
@@ -176,13 +171,8 @@ public final class CompanionKeysStore implements LockStore {
 
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
-		try {
-			return this.store.inspect(key)
-				.thenCompose((state) -> inspectFormer(key, state).thenApply((formers) -> combine(state, formers)));
-		}
-		catch (RuntimeException ex) {
-			return CompletableFuture.failedStage(ex);
-		}
+		return staged(() -> this.store.inspect(key)
+			.thenCompose((state) -> inspectFormer(key, state).thenApply((formers) -> combine(state, formers))));
 	}
 
 	/**

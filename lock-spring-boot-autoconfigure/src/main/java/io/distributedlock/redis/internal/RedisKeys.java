@@ -124,20 +124,12 @@ public final class RedisKeys {
 
 	/**
 	 * Return the keys of a lock, its fence and its queue, in this order.
-	 * @param lock the Redis key of the lock
-	 * @return the Redis keys
-	 */
-	public byte[][] all(byte[] lock) {
-		return new byte[][] { lock, append(lock, FENCE), append(lock, QUEUE) };
-	}
-
-	/**
-	 * Return the keys of a lock, its fence and its queue, in this order.
 	 * @param key the key as the user wrote it
 	 * @return the Redis keys
 	 */
 	public byte[][] all(String key) {
-		return all(lock(key));
+		byte[] lock = lock(key);
+		return new byte[][] { lock, append(lock, FENCE), append(lock, QUEUE) };
 	}
 
 	/**
@@ -151,7 +143,7 @@ public final class RedisKeys {
 	}
 
 	/**
-	 * Return the keys of a lock that may have several holders: {@link #all(byte[])} and
+	 * Return the keys of a lock that may have several holders: {@link #all(String)} and
 	 * that of the other holders.
 	 * @param lock the Redis key of the lock
 	 * @return the Redis keys

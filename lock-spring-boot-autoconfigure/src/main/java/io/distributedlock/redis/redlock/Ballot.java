@@ -4,6 +4,8 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.ToLongFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
@@ -267,6 +269,13 @@ abstract class Ballot<V> {
 			count += (answer != null && !(answer instanceof Throwable)) ? 1 : 0;
 		}
 		return count;
+	}
+
+	/**
+	 * Return the replies that are no failures, in the order of the nodes.
+	 */
+	final Stream<V> replies() {
+		return IntStream.range(0, size()).boxed().flatMap((i) -> Stream.ofNullable(vote(i)));
 	}
 
 	final NodeConnection voter(int number) {

@@ -5,8 +5,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
@@ -54,19 +52,19 @@ final class Inspection extends Ballot<LockState> {
 	}
 
 	private boolean isFree() {
-		return states().filter((state) -> state.holder() == null).count() >= majority();
+		return replies().filter((state) -> state.holder() == null).count() >= majority();
 	}
 
 	/**
 	 * Return whether no owner can have a majority, whatever the other nodes would reply.
 	 */
 	private boolean hasNoHolder() {
-		return answers() >= majority() && states().map(LockState::holder)
+		return answers() >= majority() && replies().map(LockState::holder)
 			.allMatch((holder) -> holder == null || quorum().isImpossibleWithout(answers() - remaining(holder).size()));
 	}
 
 	private @Nullable LockState anyMark() {
-		return states().filter((state) -> state.holder() != null && LeaseRequest.isMark(state.holder()))
+		return replies().filter((state) -> state.holder() != null && LeaseRequest.isMark(state.holder()))
 			.findFirst()
 			.orElse(null);
 	}
@@ -92,19 +90,15 @@ final class Inspection extends Ballot<LockState> {
 		return null;
 	}
 
-	private Stream<LockState> states() {
-		return IntStream.range(0, size()).boxed().flatMap((i) -> Stream.ofNullable(vote(i)));
-	}
-
 	private List<Duration> remaining(String holder) {
-		return states().filter((state) -> holder.equals(state.holder())).map(LockState::remaining).sorted().toList();
+		return replies().filter((state) -> holder.equals(state.holder())).map(LockState::remaining).sorted().toList();
 	}
 
 	/**
 	 * Return the answer of the node with the most waiters.
 	 */
 	private LockState longestQueue() {
-		return states().reduce(new LockState(this.key, null, Duration.ZERO, 0),
+		return replies().reduce(new LockState(this.key, null, Duration.ZERO, 0),
 				(longest, state) -> (state.waiting() > longest.waiting()) ? state : longest);
 	}
 
@@ -123,7 +117,7 @@ final class Inspection extends Ballot<LockState> {
 	}
 
 	private long latestToken() {
-		return states().mapToLong(LockState::fencingToken).reduce(0, Math::max);
+		return replies().mapToLong(LockState::fencingToken).reduce(0, Math::max);
 	}
 
 	@Override

@@ -7,8 +7,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 import io.distributedlock.redis.internal.JobScripts;
 import io.distributedlock.store.JobRecordStore;
@@ -76,10 +74,6 @@ final class QuorumJobRecords implements JobRecordStore {
 
 		private boolean namesHolderOfMajority(Snapshot reply) {
 			return replies().filter((other) -> Objects.equals(other.holder(), reply.holder())).count() >= majority();
-		}
-
-		private Stream<Snapshot> replies() {
-			return IntStream.range(0, size()).boxed().flatMap((i) -> Stream.ofNullable(vote(i)));
 		}
 
 		@Override

@@ -9,8 +9,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BinaryOperator;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 import io.distributedlock.redis.internal.NoteScripts;
 import io.distributedlock.store.Note;
@@ -70,8 +68,7 @@ final class QuorumNotes implements NoteStore {
 		@Override
 		void ended() {
 			if (isDecided()) {
-				this.result.complete(
-						IntStream.range(0, size()).boxed().<T>flatMap((i) -> Stream.ofNullable(vote(i))).toList());
+				this.result.complete(replies().toList());
 			}
 			else {
 				this.result.completeExceptionally(quorum().notReached(this));

@@ -1,0 +1,322 @@
+package io.distributedlock.redis.redlock;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreException;
+import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.redis.redlock.Vote.Given;
+import io.distributedlock.redis.redlock.Vote.Outdated;
+import io.distributedlock.redis.redlock.Vote.Taken;
+import io.distributedlock.store.LeaseRequest;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One request of a {@link QuorumOwner} to all nodes for their votes, with one block of
+ * fencing tokens. The round counts the votes, and tells the owner the result. If it
+ * fails, every vote is withdrawn, including those that arrive later.
+ */
+final class VotingRound extends Ballot<Vote> {
+
+	/**
+	 * How precisely Redis ends a lease.
+	 */
+	private static final long EXPIRY_PRECISION = Duration.ofMillis(2).toNanos();
+
+	private final QuorumOwner owner;
+
+	private final long token;
+
+	private final long ahead;
+
+	private final boolean repeated;
+
+	private final long startedAt = System.nanoTime();
+
+	private boolean granted;
+
+	/**
+	 * Create a round.
+	 * @param token the first of the proposed fencing tokens
+	 * @param ahead by how many microseconds the last of them is ahead of the time
+	 * @param repeated whether the owner was granted these tokens before
+	 */
+	VotingRound(Quorum quorum, QuorumOwner owner, long token, long ahead, boolean repeated) {
+		super(quorum, quorum.votersWithRoom());
+		this.owner = owner;
+		this.token = token;
+		this.ahead = ahead;
+		this.repeated = repeated;
+	}
+
+	void start() {
+		int inReach = 0;
+		for (int i = 0; i < size(); i++) {
+			inReach += isInReach(i) ? 1 : 0;
+		}
+		if (inReach < majority()) {
+			// Votes that cannot count would only keep other owners out
+			this.owner.refused(this);
+			return;
+		}
+		LeaseRequest asked = this.owner.request();
+		ScriptCall<?, Vote> question = quorum().scripts()
+			.acquire(asked, this.token, this.ahead, this.owner.waitingTicket());
+		ask((voter) -> voter.node().timeout(asked.ttl()), (voter) -> voter.vote(question, this.owner));
+	}
+
+	private boolean isInReach(int number) {
+		return !voter(number).isFartherThan(neededVote(number));
+	}
+
+	private long neededVote(int number) {
+		return quorum().times().neededVote(voter(number).node().settings(), this.owner.request().ttl());
+	}
+
+	@Override
+	long toleratedSilence(int number) {
+		return (elapsed() < ReplyTimes.longestRound(this.owner.request().ttl())) ? neededVote(number) : Long.MIN_VALUE;
+	}
+
+	@Override
+	String whyMissing(int number) {
+		if (!isTimeUp() && isInReach(number)) {
+			return "";
+		}
+		return "no reply in time; its round trip was %d ms, and %s allows %d ms".formatted(
+				TimeUnit.NANOSECONDS.toMillis(voter(number).roundTrip()),
+				quorum().times().limitOfVote(voter(number).node().settings(), this.owner.request().ttl()),
+				TimeUnit.NANOSECONDS.toMillis(neededVote(number)));
+	}
+
+	@Override
+	boolean isDecided() {
+		int votes = votes();
+		if (votes >= majority()) {
+			return true;
+		}
+		if (!isOutdated() && free() + missing() >= majority()) {
+			// This round may still win, or one with higher tokens
+			return false;
+		}
+		// Lost. Wait until it is clear whether others have the votes or too few nodes
+		// answer
+		return votes + missing() < majority() && (answers() >= majority() || answers() + missing() < majority());
+	}
+
+	@Override
+	void conclude() {
+		this.granted = votes() >= majority() && isValid();
+	}
+
+	@Override
+	void ended() {
+		if (this.granted) {
+			this.owner.granted(this.token);
+			return;
+		}
+		for (int i = 0; i < size(); i++) {
+			boolean missing = vote(i) == null && failure(i) == null;
+			boolean refused = vote(i) instanceof Taken || vote(i) instanceof Outdated;
+			boolean asked = !(failure(i) instanceof QuorumOwner.NotAskedException);
+			// Nodes that answer soon may well refuse, too
+			if (asked && !refused && (!missing || isTimeUp())) {
+				withdraw(voter(i));
+			}
+		}
+		this.owner.refused(this);
+	}
+
+	/**
+	 * A node that has answered late, or whose connection broke, may have voted in vain.
+	 */
+	@Override
+	void answeredLate(NodeConnection voter, @Nullable Vote vote) {
+		if (!this.granted && (vote == null || isGiven(vote))) {
+			withdraw(voter);
+		}
+		else if (vote == null && this.owner.isEnded() && !this.owner.request().isMark()) {
+			// The question may reach the node after the release, which took another
+			// way
+			voter.node().removeLater(quorum().scripts().release(this.owner.request()));
+		}
+	}
+
+	/**
+	 * Withdraw a vote, unless it belongs to a lease that was granted earlier and may
+	 * still be held. An owner that has ended leaves nothing behind. Only a mark always
+	 * stays, as its success has happened.
+	 */
+	private void withdraw(NodeConnection voter) {
+		if (this.owner.request().isMark()) {
+			return;
+		}
+		if (this.owner.isEnded()) {
+			voter.remove(quorum().scripts().release(this.owner.request()));
+		}
+		else if (!this.repeated) {
+			voter.remove(quorum().scripts().withdraw(this.owner, this.token));
+		}
+	}
+
+	@Override
+	void nodeAnswered(NodeConnection voter, @Nullable Throwable failure) {
+		voter.node().voted(failure);
+	}
+
+	private int votes() {
+		int count = 0;
+		for (int i = 0; i < size(); i++) {
+			count += isGiven(vote(i)) ? 1 : 0;
+		}
+		return count;
+	}
+
+	/**
+	 * Return whether an answer is a vote for these very tokens. A vote for earlier ones
+	 * may be withdrawn at any time.
+	 */
+	private boolean isGiven(@Nullable Vote vote) {
+		return vote instanceof Given given && given.token() == this.token;
+	}
+
+	boolean isRepeated() {
+		return this.repeated;
+	}
+
+	long elapsed() {
+		return System.nanoTime() - this.startedAt;
+	}
+
+	/**
+	 * Return whether part of the lease is left, as the Redlock description demands.
+	 */
+	private boolean isValid() {
+		long ttl = this.owner.request().ttl().toNanos();
+		return ttl - elapsed() - ttl / 100 - EXPIRY_PRECISION > 0;
+	}
+
+	/**
+	 * Return whether no other owner has more votes, or as many and a lower ID.
+	 */
+	boolean isAhead() {
+		int own = votes();
+		String ownerId = this.owner.request().owner();
+		Map<String, Integer> others = new HashMap<>();
+		for (int i = 0; i < size(); i++) {
+			if (vote(i) instanceof Taken taken) {
+				others.merge(taken.holder(), 1, Integer::sum);
+			}
+		}
+		return others.entrySet()
+			.stream()
+			.noneMatch((other) -> other.getValue() > own
+					|| (other.getValue() == own && other.getKey().compareTo(ownerId) < 0));
+	}
+
+	/**
+	 * Return whether a majority would vote for the owner if its tokens were higher.
+	 */
+	boolean isOutdated() {
+		return count(Outdated.class) > 0 && free() >= majority();
+	}
+
+	/**
+	 * Return the number of nodes on which no other owner has the lock or its turn.
+	 */
+	private int free() {
+		return count(Given.class) + count(Outdated.class);
+	}
+
+	private int count(Class<? extends Vote> kind) {
+		int count = 0;
+		for (int i = 0; i < size(); i++) {
+			count += kind.isInstance(vote(i)) ? 1 : 0;
+		}
+		return count;
+	}
+
+	/**
+	 * Return the highest fencing token for which a node that refused has voted, or 0.
+	 */
+	long latestToken() {
+		long latest = 0;
+		for (int i = 0; i < size(); i++) {
+			if (vote(i) instanceof Taken taken) {
+				latest = Math.max(latest, taken.latestToken());
+			}
+			else if (vote(i) instanceof Outdated outdated) {
+				latest = Math.max(latest, outdated.latestToken());
+			}
+		}
+		return latest;
+	}
+
+	/**
+	 * Return the holder of the lock on a majority of the nodes, or null.
+	 */
+	@Nullable String holder() {
+		Map<String, Integer> counts = new HashMap<>();
+		for (int i = 0; i < size(); i++) {
+			if (vote(i) instanceof Taken taken && counts.merge(taken.holder(), 1, Integer::sum) >= majority()) {
+				return taken.holder();
+			}
+		}
+		return null;
+	}
+
+	/**
+	 * Return the holder of the lock on some node, or an empty string.
+	 */
+	String anyHolder() {
+		for (int i = 0; i < size(); i++) {
+			if (vote(i) instanceof Taken taken) {
+				return taken.holder();
+			}
+		}
+		return "";
+	}
+
+	/**
+	 * Return the time after which the lock is free on a majority of the nodes.
+	 */
+	Duration remaining() {
+		Duration[] times = new Duration[size()];
+		for (int i = 0; i < times.length; i++) {
+			Vote vote = vote(i);
+			if (vote instanceof Taken taken) {
+				times[i] = taken.remaining();
+			}
+			else {
+				times[i] = (vote != null) ? Duration.ZERO : LockSpec.MAX_DURATION;
+			}
+		}
+		Arrays.sort(times);
+		return times[majority() - 1];
+	}
+
+	/**
+	 * Return why too few nodes have answered. If so many refuse permanently that the rest
+	 * cannot form a majority, return their refusal.
+	 */
+	LockStoreException failure() {
+		if (size() < majority()) {
+			return quorum().tooFewVoters(size());
+		}
+		LockStoreException refusal = null;
+		int refusals = 0;
+		for (int i = 0; i < size(); i++) {
+			if (failure(i) instanceof LockStoreException failure
+					&& !(failure instanceof LockStoreUnavailableException)) {
+				refusal = failure;
+				refusals++;
+			}
+		}
+		return (refusal != null && quorum().isImpossibleWithout(refusals)) ? refusal : quorum().notReached(this);
+	}
+
+}
