@@ -103,7 +103,7 @@ final class MemoryLock {
 	}
 
 	/**
-	 * Return the owner token of the oldest holder. The lock must not be free.
+	 * Return the owner ID of the oldest holder. The lock must not be free.
 	 */
 	String holder() {
 		return this.leases.get(0).owner;
@@ -114,7 +114,7 @@ final class MemoryLock {
 	}
 
 	/**
-	 * Return the owner tokens of all holders.
+	 * Return the owner IDs of all holders.
 	 */
 	List<String> holders() {
 		return this.leases.stream().map((lease) -> lease.owner).toList();
@@ -170,7 +170,7 @@ final class MemoryLock {
 	}
 
 	/**
-	 * Return the owner tokens of the waiters, the longest wait first.
+	 * Return the owner IDs of the waiters, the longest wait first.
 	 */
 	List<String> waiters() {
 		return (this.queue != null) ? this.queue.stream().map((place) -> place.request().owner()).toList() : List.of();

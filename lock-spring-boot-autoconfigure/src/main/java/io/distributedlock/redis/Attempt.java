@@ -16,7 +16,7 @@ record Attempt(AcquireReply outcome, long keptMillis) {
 	/**
 	 * Decode a reply.
 	 * @param reply a fencing token, {@code [fencing token, kept]}, or for a busy lock
-	 * {@code [holder, time to live, fence, time, kept]}
+	 * {@code [holder, time to live, last fencing token, time, kept]}
 	 * @param queued whether the owner is queued if the lock is busy
 	 */
 	static Attempt of(Object reply, boolean queued) {
@@ -29,12 +29,11 @@ record Attempt(AcquireReply outcome, long keptMillis) {
 		}
 		String holder = Replies.text(fields.get(0));
 		long ttl = (Long) fields.get(1);
-		long fence = (Long) fields.get(2);
+		long lastToken = (Long) fields.get(2);
 		long time = (Long) fields.get(3);
 		long kept = (Long) fields.get(4);
-		return new Attempt(
-				new AcquireReply.Busy(holder, Replies.timeToLive(ttl), queued, Replies.heldFor(holder, fence, time)),
-				kept);
+		return new Attempt(new AcquireReply.Busy(holder, Replies.timeToLive(ttl), queued,
+				Replies.heldFor(holder, lastToken, time)), kept);
 	}
 
 }

@@ -23,8 +23,8 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
- * The slots of a Cluster. A script sees the keys of one slot only, so a question about
- * many locks becomes one question for each slot. The answers of the other masters count
+ * The slots of a Cluster. A script sees the keys of one slot only, so a request about
+ * many locks becomes one request for each slot. The replies of the other masters count
  * even if one is dead or hung.
  */
 final class ClusterSlots {
@@ -48,48 +48,47 @@ final class ClusterSlots {
 	}
 
 	/**
-	 * Ask a question about the locks of each slot.
+	 * Send a request about the locks of each slot.
 	 * @param requests the locks
-	 * @param question asks about the locks of one slot
-	 * @param unanswered makes the answer for the locks of a slot that has failed or has
-	 * not answered in time
-	 * @return the answers, in order, or the failure of one slot if all have failed
+	 * @param send asks about the locks of one slot
+	 * @param withoutReply makes the reply for the locks of a slot that has failed or has
+	 * not replied in time
+	 * @return the replies, in order, or the failure of one slot if all have failed
 	 */
 	<T> CompletionStage<List<T>> ask(List<LeaseRequest> requests,
-			Function<List<LeaseRequest>, CompletionStage<List<T>>> question,
-			Function<LockStoreException, T> unanswered) {
+			Function<List<LeaseRequest>, CompletionStage<List<T>>> send, Function<LockStoreException, T> withoutReply) {
 		List<List<LeaseRequest>> slots = List
 			.copyOf(requests.stream().collect(Collectors.groupingBy(this::slot)).values());
 		if (slots.size() == 1) {
-			return question.apply(requests);
+			return send.apply(requests);
 		}
 		long patience = patience(requests);
-		List<CompletableFuture<List<T>>> answers = slots.stream()
-			.map((inSlot) -> LockTimer.SHARED.limit(question.apply(inSlot).toCompletableFuture().copy(), patience))
+		List<CompletableFuture<List<T>>> replies = slots.stream()
+			.map((inSlot) -> LockTimer.SHARED.limit(send.apply(inSlot).toCompletableFuture().copy(), patience))
 			.toList();
-		CompletableFuture<Void> all = CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new));
+		CompletableFuture<Void> all = CompletableFuture.allOf(replies.toArray(CompletableFuture[]::new));
 		return all.handle((ignored, failure) -> {
-			if (failure != null && answers.stream().allMatch(CompletableFuture::isCompletedExceptionally)) {
+			if (failure != null && replies.stream().allMatch(CompletableFuture::isCompletedExceptionally)) {
 				throw translate(failure);
 			}
 			Map<LeaseRequest, T> byRequest = new HashMap<>();
 			for (int slot = 0; slot < slots.size(); slot++) {
 				List<LeaseRequest> inSlot = slots.get(slot);
-				List<T> answer = answers.get(slot)
-					.exceptionally((reason) -> unanswered(inSlot, translate(reason), unanswered))
+				List<T> reply = replies.get(slot)
+					.exceptionally((reason) -> withoutReply(inSlot, translate(reason), withoutReply))
 					.join();
 				for (int i = 0; i < inSlot.size(); i++) {
-					byRequest.put(inSlot.get(i), answer.get(i));
+					byRequest.put(inSlot.get(i), reply.get(i));
 				}
 			}
 			return requests.stream().map(byRequest::get).toList();
 		});
 	}
 
-	private static <T> List<T> unanswered(List<LeaseRequest> inSlot, LockStoreException reason,
-			Function<LockStoreException, T> unanswered) {
+	private static <T> List<T> withoutReply(List<LeaseRequest> inSlot, LockStoreException reason,
+			Function<LockStoreException, T> withoutReply) {
 		logger.debug("No reply about %d locks of one slot".formatted(inSlot.size()), reason);
-		return Collections.nCopies(inSlot.size(), unanswered.apply(reason));
+		return Collections.nCopies(inSlot.size(), withoutReply.apply(reason));
 	}
 
 	private Object slot(LeaseRequest request) {
@@ -97,7 +96,7 @@ final class ClusterSlots {
 	}
 
 	/**
-	 * Return how long to wait for all slots. The answers of some are useful only while
+	 * Return how long to wait for all slots. The replies of some are useful only while
 	 * their leases last.
 	 */
 	private static long patience(List<LeaseRequest> requests) {

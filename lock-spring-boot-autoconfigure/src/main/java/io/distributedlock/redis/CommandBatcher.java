@@ -120,8 +120,8 @@ final class CommandBatcher {
 	}
 
 	/**
-	 * Abandon the calls if they have had no answer for too long. Wait a moment first: if
-	 * this JVM was paused, the answers are about to be read.
+	 * Abandon the calls if they have had no reply for too long. Wait a moment first: if
+	 * this JVM was paused, the replies are about to be read.
 	 */
 	private void abandonSilentCalls() {
 		long now = this.nanoTime.getAsLong();
@@ -156,7 +156,7 @@ final class CommandBatcher {
 
 	/**
 	 * Fail the calls that are under way: their connection is closed, or they will get no
-	 * answer. Calls that never end would keep all later commands from being sent.
+	 * reply. Calls that never end would keep all later commands from being sent.
 	 * @param reason the failure for the callers
 	 */
 	void abandonCalls(LockStoreUnavailableException reason) {
@@ -251,7 +251,7 @@ final class CommandBatcher {
 		this.queue.callEnded(commands.size(), replies != null);
 		if (replies != null) {
 			for (int i = 0; i < commands.size(); i++) {
-				answer(commands.get(i), replies.get(i));
+				deliver(commands.get(i), replies.get(i));
 				this.queue.sendEarly();
 			}
 		}
@@ -281,7 +281,7 @@ final class CommandBatcher {
 			.whenComplete(command::complete);
 	}
 
-	private void answer(LockCommand command, Object reply) {
+	private void deliver(LockCommand command, Object reply) {
 		if (reply instanceof List<?> values && values.size() == 1) {
 			String message = Replies.text(values.get(0));
 			LockStoreException failure = RedisErrors.translate(new RedisCommandExecutionException(message));

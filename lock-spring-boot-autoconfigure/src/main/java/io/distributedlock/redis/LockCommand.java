@@ -11,7 +11,7 @@ import io.distributedlock.store.LeaseRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Command that acquires or releases one lock, with its reply.
+ * A command that acquires, renews or releases one lock, with its future reply.
  */
 final class LockCommand {
 
@@ -99,7 +99,7 @@ final class LockCommand {
 	}
 
 	/**
-	 * Return the key that holds the token of the owner.
+	 * Return the key that holds the owner ID.
 	 */
 	byte[] lock() {
 		return this.keys[0];

@@ -10,9 +10,9 @@ import io.distributedlock.redis.internal.RedisErrors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connection for locks, from the first attempt to connect on. It connects on its own
- * thread, never on that of a caller, whose wait time must hold even when Redis does not
- * answer.
+ * Holds a connection for locks, and replaces it if it leads to the wrong server. It
+ * connects on its own thread, never on that of a caller, whose wait time must hold even
+ * when Redis does not reply.
  *
  * @param <T> the type of the connection
  */
@@ -100,7 +100,7 @@ final class LockConnection<T> {
 		if (RedisErrors.isReadOnly(failure) && attempt.mayBeReplaced()) {
 			replace(attempt, failure);
 		}
-		Throwable reason = RedisErrors.isAnswer(failure) ? null : this.reconnectFailure.get();
+		Throwable reason = RedisErrors.isReply(failure) ? null : this.reconnectFailure.get();
 		return (reason != null) ? RedisErrors.notConnected(RedisErrors.causeWithAddress(reason)) : failure;
 	}
 

@@ -221,7 +221,7 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	}
 
 	/**
-	 * Return threads that read no answers.
+	 * Return threads that read no replies.
 	 */
 	Executor executor() {
 		return this.resources.eventExecutorGroup();

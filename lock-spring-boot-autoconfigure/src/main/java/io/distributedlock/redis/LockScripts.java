@@ -34,7 +34,7 @@ record LockScripts(LuaScript run, LuaScript runShared, LuaScript keep, LuaScript
 	/**
 	 * Create the scripts of a store.
 	 * @param channels the prefix of the channels on which instances hear of their turns
-	 * @param fenceTtl the shortest time to live of a fence
+	 * @param fenceTtl the shortest time to live of a counter key
 	 * @param tokens the number of fencing tokens of a grant
 	 */
 	static LockScripts of(String channels, Duration fenceTtl, int tokens) {

@@ -21,7 +21,7 @@ import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
  * <p>
  * So each command uses one key. The lock itself names its holder, and only one node has
  * it at any time. The holder takes its fencing tokens afterwards, which is soon enough:
- * the lease counts from the first question. Waiters are not queued, and ask again.
+ * the lease counts from the first request. Waiters are not queued, and ask again.
  */
 final class MovingSlot {
 
@@ -33,16 +33,16 @@ final class MovingSlot {
 
 	private static final byte[] CLEAR = LockCommand.bytes("clear");
 
-	private final LuaScript fence;
+	private final LuaScript counter;
 
 	/**
 	 * Create the commands.
-	 * @param fenceTtl the shortest time to live of a fence
+	 * @param fenceTtl the shortest time to live of a counter key
 	 * @param tokens the number of fencing tokens of a grant
 	 */
 	MovingSlot(Duration fenceTtl, int tokens) {
-		this.fence = LuaScript.withConstants("local fence_ttl, tokens = " + fenceTtl.toMillis() + ", " + tokens + "\n",
-				"moving-fence.lua");
+		this.counter = LuaScript.withConstants(
+				"local fence_ttl, tokens = " + fenceTtl.toMillis() + ", " + tokens + "\n", "moving-counter.lua");
 	}
 
 	/**
@@ -62,8 +62,8 @@ final class MovingSlot {
 			boolean wasFree = reply.holder().length == 0;
 			CompletionStage<Object> ready = (holds && wasFree && command.isShared()) ? holders(commands, command, CLEAR)
 					: CompletableFuture.completedStage(0L);
-			return ready.thenCompose((ignored) -> fence(commands, command.keys()[1], holds ? command.ttl() : ZERO))
-				.thenApply((fence) -> holds ? fence.token() : busy(reply, fence));
+			return ready.thenCompose((ignored) -> counter(commands, command.keys()[1], holds ? command.ttl() : ZERO))
+				.thenApply((counter) -> holds ? counter.token() : busy(reply, counter));
 		});
 	}
 
@@ -95,12 +95,12 @@ final class MovingSlot {
 			CompletionStage<Object> held = isNamed ? CompletableFuture.completedStage(1L)
 					: holders(commands, command, command.argument());
 			byte[] ttl = (command.action() == Action.RELEASE) ? ZERO : command.ttl();
-			return held.thenCompose((answer) -> renew(commands, command.lock(), named, ttl).thenApply((isSame) -> {
+			return held.thenCompose((result) -> renew(commands, command.lock(), named, ttl).thenApply((isSame) -> {
 				// If the lock names another holder now, that may be the owner
 				if (!isSame || (isNamed && command.action() != Action.RENEW)) {
 					throw new LockStoreUnavailableException("The slot of the lock is still moving", null);
 				}
-				return answer;
+				return result;
 			}));
 		});
 	}
@@ -117,23 +117,23 @@ final class MovingSlot {
 	/**
 	 * Inspect a lock.
 	 * @param take whether to take it from its holder
-	 * @return token of the holder, its time to live, last fencing token, and time
+	 * @return owner ID of the holder, its time to live, last fencing token, and time
 	 */
 	CompletionStage<List<Object>> inspect(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[][] keys,
 			boolean take) {
 		return lock(commands, keys[0], take ? "take" : "look", new byte[0], ZERO)
-			.thenCompose((reply) -> fence(commands, keys[1], ZERO).thenApply((fence) -> state(reply, fence)));
+			.thenCompose((reply) -> counter(commands, keys[1], ZERO).thenApply((counter) -> state(reply, counter)));
 	}
 
-	private static List<Object> state(Lock lock, Fence fence) {
-		return List.of(lock.holder(), lock.ttlMillis(), fence.token(), fence.timeMicros());
+	private static List<Object> state(Lock lock, Counter counter) {
+		return List.of(lock.holder(), lock.ttlMillis(), counter.token(), counter.timeMicros());
 	}
 
 	/**
 	 * Return the reply for a busy lock that is kept for no waiter.
 	 */
-	private static Object busy(Lock lock, Fence fence) {
-		return List.of(lock.holder(), lock.ttlMillis(), fence.token(), fence.timeMicros(), 0L);
+	private static Object busy(Lock lock, Counter counter) {
+		return List.of(lock.holder(), lock.ttlMillis(), counter.token(), counter.timeMicros(), 0L);
 	}
 
 	private static CompletionStage<Lock> lock(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[] lock,
@@ -148,8 +148,9 @@ final class MovingSlot {
 				action, command.owner(), command.ttl());
 	}
 
-	private CompletionStage<Fence> fence(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[] fence, byte[] ttl) {
-		return this.fence.run(commands, ScriptOutputType.MULTI, Fence::of, new byte[][] { fence }, ttl);
+	private CompletionStage<Counter> counter(RedisClusterAsyncCommands<byte[], byte[]> commands, byte[] counter,
+			byte[] ttl) {
+		return this.counter.run(commands, ScriptOutputType.MULTI, Counter::of, new byte[][] { counter }, ttl);
 	}
 
 	/**
@@ -169,15 +170,15 @@ final class MovingSlot {
 	}
 
 	/**
-	 * The reply of {@code moving-fence.lua}.
+	 * The reply of {@code moving-counter.lua}.
 	 *
 	 * @param token the first token taken, or else the last one given out
 	 * @param timeMicros the time of the server
 	 */
-	private record Fence(long token, long timeMicros) {
+	private record Counter(long token, long timeMicros) {
 
-		static Fence of(List<Object> reply) {
-			return new Fence((Long) reply.get(0), (Long) reply.get(1));
+		static Counter of(List<Object> reply) {
+			return new Counter((Long) reply.get(0), (Long) reply.get(1));
 		}
 
 	}

@@ -162,7 +162,7 @@ final class PrimaryWatch {
 		else if (this.current == null && hasPolledAll()) {
 			Throwable failure = this.servers.stream()
 				.flatMap((server) -> Stream.ofNullable(server.failure))
-				.max(Comparator.comparing(RedisErrors::isAnswer))
+				.max(Comparator.comparing(RedisErrors::isReply))
 				.orElseGet(() -> new RedisException("none of the configured nodes is a primary"));
 			this.primary.completeExceptionally(failure);
 			this.primary = CompletableFuture.failedFuture(failure);

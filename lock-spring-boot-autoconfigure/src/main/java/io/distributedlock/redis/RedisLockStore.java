@@ -181,8 +181,7 @@ public final class RedisLockStore implements LockStore {
 	/**
 	 * Return how an owner waits. Before this instance listens, the owner has its place in
 	 * the queue already, but asks often. If the instance will never listen, the owner
-	 * gets no place: the other waiters would have to wait for its next question each
-	 * time.
+	 * gets no place: the other waiters would have to wait for its next request each time.
 	 */
 	private static Action waitAction(HintSubscription hints) {
 		if (hints.isActive()) {
@@ -196,12 +195,12 @@ public final class RedisLockStore implements LockStore {
 	 */
 	private CompletableFuture<AcquireReply> confirmedReply(RedisSession current, LeaseRequest request,
 			LockCommand command) {
-		CompletableFuture<AcquireReply> answer = acquireReply(current, request, command);
+		CompletableFuture<AcquireReply> pending = acquireReply(current, request, command);
 		ReplicationGuard guard = current.guard();
 		if (guard == null) {
-			return answer;
+			return pending;
 		}
-		return answer.thenCompose((reply) -> {
+		return pending.thenCompose((reply) -> {
 			if (request.isMark() && reply instanceof AcquireReply.Busy busy) {
 				// An earlier attempt may have left this mark without the replicas
 				LeaseRequest earlier = new LeaseRequest(request.key(), busy.holder(), request.ttl());
@@ -243,7 +242,7 @@ public final class RedisLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
-		return new Renewals(session(), this.keys, this.movingSlot).renew(requests);
+		return new LeaseRenewer(session(), this.keys, this.movingSlot).renew(requests);
 	}
 
 	@Override
@@ -455,7 +454,7 @@ public final class RedisLockStore implements LockStore {
 				Duration.ofSeconds(10));
 		return acquire(request, false).thenCompose((reply) -> release(request))
 			.thenCompose(
-					(released) -> session().connection().connected().commands().del(this.keys.fence(request.key())))
+					(released) -> session().connection().connected().commands().del(this.keys.counter(request.key())))
 			.thenAccept((deleted) -> {
 			});
 	}

@@ -44,15 +44,14 @@ record RedisSession(LockConnectionFactory factory, LockConnection<RedisServers> 
 	 * A proxy may hide the Cluster until it refuses the first call.
 	 */
 	<T> CompletionStage<List<T>> inEachSlot(List<LeaseRequest> requests,
-			Function<List<LeaseRequest>, CompletionStage<List<T>>> question,
-			Function<LockStoreException, T> unanswered) {
+			Function<List<LeaseRequest>, CompletionStage<List<T>>> send, Function<LockStoreException, T> withoutReply) {
 		if (this.batcher.isOneSlot()) {
-			return this.slots.ask(requests, question, unanswered);
+			return this.slots.ask(requests, send, withoutReply);
 		}
-		return question.apply(requests)
-			.exceptionallyCompose((failure) -> RedisErrors.isForDifferentSlots(failure)
-					? this.slots.ask(requests, question, unanswered)
-					: CompletableFuture.failedStage(Futures.unwrap(failure)));
+		return send.apply(requests)
+			.exceptionallyCompose(
+					(failure) -> RedisErrors.isForDifferentSlots(failure) ? this.slots.ask(requests, send, withoutReply)
+							: CompletableFuture.failedStage(Futures.unwrap(failure)));
 	}
 
 	/**

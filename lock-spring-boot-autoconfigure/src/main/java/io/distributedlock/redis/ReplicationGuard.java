@@ -52,7 +52,7 @@ final class ReplicationGuard {
 	private static final long MAX_WAIT_MILLIS = 500;
 
 	/**
-	 * How long after a question the connection is taken to be alive.
+	 * How long after a request the connection is taken to be alive.
 	 */
 	private static final long FRESH = Duration.ofMillis(100).toNanos();
 
@@ -168,16 +168,16 @@ final class ReplicationGuard {
 	}
 
 	/**
-	 * Ask for all waiting grants, unless a question is under way. Its end calls this
+	 * Ask for all waiting grants, unless a request is under way. Its end calls this
 	 * method again.
 	 */
 	private void askIfIdle(Backlog backlog) {
 		while (!backlog.grants().isEmpty() && backlog.asking().compareAndSet(false, true)) {
 			List<Grant> grants = nextBatch(backlog);
-			CompletionStage<Void> answered = LockTimer.SHARED.limit(
+			CompletionStage<Void> replied = LockTimer.SHARED.limit(
 					ask(backlog, grants, this.required.timeout().toMillis()).toCompletableFuture(),
 					this.required.timeout().plus(this.limits.reply()).toNanos());
-			answered.whenComplete((ignored, failure) -> {
+			replied.whenComplete((ignored, failure) -> {
 				backlog.asking().set(false);
 				if (failure != null) {
 					grants.forEach((grant) -> grant.confirmed().completeExceptionally(translate(failure)));

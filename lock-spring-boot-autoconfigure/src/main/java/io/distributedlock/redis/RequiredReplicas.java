@@ -15,7 +15,7 @@ public record RequiredReplicas(int count, Duration timeout) {
 
 	/**
 	 * How long to wait for replicas by default. A caller that does not wait for a lock
-	 * expects its answer within a longer time.
+	 * expects its reply within a longer time.
 	 */
 	public static final Duration DEFAULT_TIMEOUT = Duration.ofMillis(500);
 

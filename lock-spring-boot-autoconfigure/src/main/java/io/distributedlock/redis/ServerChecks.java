@@ -100,7 +100,7 @@ final class ServerChecks {
 	 * same, so that a proxy always chooses the same shard.
 	 */
 	CompletionStage<Boolean> isHeard(String channel) {
-		byte[] key = this.keys.fence("distributed-lock-start");
+		byte[] key = this.keys.counter("distributed-lock-start");
 		return commands().thenCompose((commands) -> PublishCheck.run(commands, key, channel));
 	}
 
@@ -125,10 +125,10 @@ final class ServerChecks {
 	}
 
 	/**
-	 * Return the key of a fence, so that no list of locks shows it.
+	 * Return the name of a counter key, so that no list of locks shows it.
 	 */
 	private byte[] unusedKey() {
-		return this.keys.fence("distributed-lock-start:" + Long.toHexString(ThreadLocalRandom.current().nextLong()));
+		return this.keys.counter("distributed-lock-start:" + Long.toHexString(ThreadLocalRandom.current().nextLong()));
 	}
 
 }

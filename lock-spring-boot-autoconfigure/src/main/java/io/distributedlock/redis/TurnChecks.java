@@ -10,9 +10,10 @@ import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.LeaseRequest;
 
 /**
- * Checks a lock when a waiter's turn is over. If the waiter has not asked, the others are
- * served. The release script does this, also without an owner. One check is enough for
- * many hand-overs of a lock: after the last of them.
+ * Makes Redis move on if a waiter has not claimed the lock that was reserved for it. When
+ * the reservation ends, this class runs the release script without an owner, which hands
+ * the lock over to the next waiter. Several hand-overs of one lock share a single check,
+ * after the last of them.
  */
 final class TurnChecks {
 

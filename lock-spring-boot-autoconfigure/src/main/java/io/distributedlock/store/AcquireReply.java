@@ -6,7 +6,7 @@ import io.distributedlock.LockStoreException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The answer to a request for a lock.
+ * The reply to a request for a lock.
  *
  * @since 0.1.0
  */

@@ -13,8 +13,9 @@ import io.distributedlock.internal.LockTimer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far one owner has got with the former keys of its lock. All requests of the owner
- * carry the same claim, so the {@link CompanionKeysStore} needs no table of owners.
+ * The companion keys of one lease: either a {@link TokenUse}, or how far an owner has got
+ * with the former keys of its lock. All requests of the owner carry the same claim, so
+ * the {@link CompanionKeysStore} needs no table of owners.
  * <p>
  * The requests of an owner {@link #inTurn take turns}, as one of them could otherwise
  * give back the key or the place in a queue that another one counts on. A store may
@@ -81,7 +82,7 @@ public final class CompanionKeysClaim {
 	 * Let the first request of an owner ask for former keys, too.
 	 * @param request the request for the current key
 	 * @param formerKeys the former keys, sorted
-	 * @return the same request if there are none, or else one with another owner token
+	 * @return the same request if there are none, or else one with another owner ID
 	 */
 	public static LeaseRequest addTo(LeaseRequest request, List<String> formerKeys) {
 		return formerKeys.isEmpty() ? request
@@ -226,7 +227,7 @@ public final class CompanionKeysClaim {
 
 	/**
 	 * Record that a former key is busy for an owner that does not wait. It gives back its
-	 * current key, whose token cannot change, so the refusal is final.
+	 * current key, whose owner ID cannot change, so the refusal is final.
 	 */
 	void refuse(AcquireReply.Busy busy) {
 		this.refusal = busy;

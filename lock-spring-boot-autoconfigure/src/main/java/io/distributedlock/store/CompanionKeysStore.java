@@ -217,7 +217,7 @@ public final class CompanionKeysStore implements LockStore {
 
 	/**
 	 * A holder of this version releases the key itself when it learns of its loss. So the
-	 * key is released under its token, which spares the next holder.
+	 * key is released under its owner ID, which spares the next holder.
 	 */
 	private CompletionStage<?> free(LockState former) {
 		if (!holders(former).allMatch(FormerKeyOwnerIds::hasFormerKeys)) {
@@ -231,8 +231,8 @@ public final class CompanionKeysStore implements LockStore {
 	}
 
 	/**
-	 * Let a holder in this instance release what is left of its lock: its token may not
-	 * name all keys, and the store tells this instance only if it listens already.
+	 * Let a holder in this instance release what is left of its lock: its owner ID may
+	 * not name all keys, and the store tells this instance only if it listens already.
 	 */
 	private void checkOwnHolders(LockState before) {
 		StoreListener own = this.listener;

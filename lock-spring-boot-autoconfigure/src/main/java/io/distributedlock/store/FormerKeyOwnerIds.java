@@ -8,27 +8,27 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The owner tokens of a lock with former keys.
+ * The owner IDs of a lock with former keys.
  * <p>
- * The token on the current key, {@code instance#17=<former keys>}, names the former keys
- * in Base64. So any instance can free them by force, even if the holder is dead. The
- * token on a former key adds {@code +<round>.<index>}, as a store may take one token for
- * one lock. The mark of a shared lock stays at the end.
+ * The owner ID on the current key, {@code instance#17=<former keys>}, names the former
+ * keys in Base64. So any instance can free them by force, even if the holder is dead. The
+ * owner ID on a former key adds {@code +<round>.<index>}, as a store may take one owner
+ * ID for one lock. The mark of a shared lock stays at the end.
  */
 final class FormerKeyOwnerIds {
 
 	/**
-	 * A longer token would not fit into a {@link NoteText#field field of a note}.
+	 * A longer owner ID would not fit into a {@link NoteText#field field of a note}.
 	 */
 	private static final int MAX_LENGTH = 280;
 
-	private static final Pattern TOKEN = Pattern.compile("([^#]*#\\d+=([\\w,-]*))(\\+\\d+\\.\\d+)?(~\\d*)?");
+	private static final Pattern OWNER_ID = Pattern.compile("([^#]*#\\d+=([\\w,-]*))(\\+\\d+\\.\\d+)?(~\\d*)?");
 
 	private FormerKeyOwnerIds() {
 	}
 
 	/**
-	 * Return the token for the current key. It leaves out the keys that do not fit.
+	 * Return the owner ID for the current key. It leaves out the keys that do not fit.
 	 */
 	static String naming(String owner, List<String> formerKeys) {
 		StringBuilder names = new StringBuilder("=");
@@ -67,29 +67,29 @@ final class FormerKeyOwnerIds {
 	}
 
 	/**
-	 * Return the token that the engine knows for the token on any key.
+	 * Return the owner ID that the engine knows for the owner ID on any key.
 	 */
-	static String ownerOf(String token) {
-		if (token.indexOf('+') < 0) {
-			return token;
+	static String ownerOf(String ownerId) {
+		if (ownerId.indexOf('+') < 0) {
+			return ownerId;
 		}
-		Matcher matcher = TOKEN.matcher(token);
-		return matcher.matches() ? matcher.group(1) + ((matcher.group(4) != null) ? matcher.group(4) : "") : token;
+		Matcher matcher = OWNER_ID.matcher(ownerId);
+		return matcher.matches() ? matcher.group(1) + ((matcher.group(4) != null) ? matcher.group(4) : "") : ownerId;
 	}
 
 	/**
-	 * Return whether a token belongs to a lock with former keys.
+	 * Return whether an owner ID belongs to a lock with former keys.
 	 */
-	static boolean hasFormerKeys(String token) {
-		return TOKEN.matcher(token).matches();
+	static boolean hasFormerKeys(String ownerId) {
+		return OWNER_ID.matcher(ownerId).matches();
 	}
 
 	/**
-	 * Return the former keys that a token names. Another program may have written it.
+	 * Return the former keys that an owner ID names. Another program may have written it.
 	 */
-	static List<String> namedBy(String token) {
-		Matcher matcher = TOKEN.matcher(token);
-		if (token.length() > MAX_LENGTH || !matcher.matches() || matcher.group(3) != null) {
+	static List<String> namedBy(String ownerId) {
+		Matcher matcher = OWNER_ID.matcher(ownerId);
+		if (ownerId.length() > MAX_LENGTH || !matcher.matches() || matcher.group(3) != null) {
 			return List.of();
 		}
 		return Arrays.stream(matcher.group(2).split(",", -1))

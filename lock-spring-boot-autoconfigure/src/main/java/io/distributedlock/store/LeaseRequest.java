@@ -31,7 +31,7 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	private static final Pattern SHARED = Pattern.compile("[\\w.-]+@[\\w.-]+/\\d+:[\\w-]+#[^~]*~(\\d{0,9})");
 
 	/**
-	 * Create a request for a lock that may have former keys.
+	 * Create a request for a lock that may have companion keys.
 	 * @hidden
 	 */
 	@InternalApi
@@ -60,7 +60,7 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	}
 
 	/**
-	 * Return the claim of the owner to former keys.
+	 * Return the claim of the owner to companion keys.
 	 * @return the claim, or null if the lock has only one key
 	 * @hidden
 	 */

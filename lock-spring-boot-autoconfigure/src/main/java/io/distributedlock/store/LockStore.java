@@ -70,7 +70,7 @@ public interface LockStore {
 	 * @param request the key, the owner and the time to live
 	 * @param enqueue whether the owner waits if the lock is busy. It then gets a place in
 	 * the queue, and is told when to ask again. A store without such messages says so in
-	 * its answer
+	 * its reply
 	 * @return {@link AcquireReply.Granted} or {@link AcquireReply.Busy}
 	 */
 	CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue);
@@ -78,7 +78,7 @@ public interface LockStore {
 	/**
 	 * Ask for several locks at once, as {@link #acquire} does with {@code enqueue}.
 	 * @param requests the requests
-	 * @return the answers, in order. If only some requests failed, their answers are
+	 * @return the replies, in order. If only some requests failed, their replies are
 	 * {@link AcquireReply.Failed}
 	 */
 	default CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
@@ -100,7 +100,7 @@ public interface LockStore {
 	 * never shortened: the engine also calls this with a time to live of a millisecond,
 	 * only to ask whether the owner still holds the lock.
 	 * @param requests the leases, each with its new time to live from now on
-	 * @return the answers, in order
+	 * @return the replies, in order
 	 */
 	CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests);
 
@@ -232,7 +232,7 @@ public interface LockStore {
 
 	/**
 	 * Return the state of the servers of this store.
-	 * @return the state. The stage does not fail if a server gives no answer: the state
+	 * @return the state. The stage does not fail if a server gives no reply: the state
 	 * says so
 	 */
 	default CompletionStage<StoreStatus> status() {

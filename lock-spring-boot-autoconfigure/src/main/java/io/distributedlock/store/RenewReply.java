@@ -5,7 +5,7 @@ import java.util.List;
 import io.distributedlock.InternalApi;
 
 /**
- * The answer to a request to renew a lease.
+ * The reply to a request to renew a lease.
  *
  * @since 0.1.0
  */

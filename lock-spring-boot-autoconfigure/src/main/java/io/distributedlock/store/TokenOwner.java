@@ -75,7 +75,7 @@ public record TokenOwner(String instance, String hash, long fencingToken, @Nulla
 
 	/**
 	 * Read the holder of a lock. Another program may have written it.
-	 * @param holder the owner token in the store, or null
+	 * @param holder the owner ID in the store, or null
 	 * @return the owner, or null if no lock token holds the lock
 	 */
 	public static @Nullable TokenOwner parse(@Nullable String holder) {
@@ -107,7 +107,7 @@ public record TokenOwner(String instance, String hash, long fencingToken, @Nulla
 	}
 
 	/**
-	 * Return the owner token.
+	 * Return the owner ID.
 	 * @return the text in the store
 	 */
 	public String text() {

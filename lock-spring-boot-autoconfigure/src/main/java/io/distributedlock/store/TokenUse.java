@@ -186,7 +186,8 @@ public final class TokenUse {
 				// The lock stays taken, but the token must not open it any more
 				return forEachKey(kept, (each) -> this.store.transfer(each, this.request.owner()));
 			}
-			// A store shortens the fence only if the release names a long time to live
+			// A store shortens the counter key only if the release names a long time to
+			// live
 			return forEachKey((rest.compareTo(this.request.ttl()) > 0) ? rest : this.request.ttl(),
 					this.store::release);
 		}

@@ -1,29 +1,29 @@
 -- Continues for an owner that has found the lock free and has taken it. Returns the first fencing token. If others have waited
 -- longer, returns nil and the number of milliseconds for which the lock is kept for them.
-local function enter(lock, fence, queue, owner, ttl)
+local function enter(lock, counter_key, queue, owner, ttl)
   if call('EXISTS', queue) == 1 then
     if call('ZRANGE', queue, '0', '0')[1] == owner then
       call('ZREM', queue, owner)
     else
-      local kept = serve(lock, fence, queue)
+      local kept = serve(lock, counter_key, queue)
       if kept > 0 then
         return nil, kept
       end
     end
   end
-  return take_tokens(fence, ttl)
+  return take_tokens(counter_key, ttl)
 end
 
 -- Gives a lock to an owner if it is free and no other owner has waited longer. If it is busy, the owner gets a place in the
 -- queue, unless the action is 'try'. The action 'wait <microseconds>' is for an owner that hears of its turn and has waited for
 -- that time, 'poll <microseconds>' for one that does not hear of it.
--- Returns the first fencing token if the owner holds the lock now, otherwise {token of the holder, milliseconds left to it, last
--- fencing token or 0 if the fence has expired, time in microseconds, kept}. If this question has given a waiter its turn, kept is
+-- Returns the first fencing token if the owner holds the lock now, otherwise {owner ID of the holder, milliseconds left to it, last
+-- fencing token or 0 if the counter key has expired, time in microseconds, kept}. If this request has given a waiter its turn, kept is
 -- the number of milliseconds after which to check whether that waiter has asked, otherwise 0.
-local function acquire(lock, fence, queue, owner, ttl, action)
+local function acquire(lock, counter_key, queue, owner, ttl, action)
   local kept = 0
   if call('SET', lock, owner, 'NX', 'PX', ttl) then
-    local done, token, kept_for = pcall(enter, lock, fence, queue, owner, ttl)
+    local done, token, kept_for = pcall(enter, lock, counter_key, queue, owner, ttl)
     if not done then
       -- Another program may use one of the keys. A caller that gets an error has no lock
       call('DEL', lock)
@@ -36,17 +36,17 @@ local function acquire(lock, fence, queue, owner, ttl, action)
   end
   local holder = call('GET', lock)
   if holder == owner then
-    -- The owner has heard of its turn, or an answer was lost: it keeps its grant, and the time to live starts anew. The lock may
-    -- have more time than that, as a late question can arrive after the owner has extended its lease
+    -- The owner has heard of its turn, or a reply was lost: it keeps its grant, and the time to live starts anew. The lock may
+    -- have more time than that, as a late request can arrive after the owner has extended its lease
     call('ZREM', queue, owner)
     if call('PTTL', lock) < tonumber(ttl) then
       call('PEXPIRE', lock, ttl)
     end
-    if ttl - fence_ttl > 0 and call('PTTL', fence) < tonumber(ttl) then
-      call('PEXPIRE', fence, ttl)
+    if ttl - fence_ttl > 0 and call('PTTL', counter_key) < tonumber(ttl) then
+      call('PEXPIRE', counter_key, ttl)
     end
-    local last = token_in(call('GET', fence))
-    return last and last - tokens + 1 or take_tokens(fence, ttl)
+    local last = token_in(call('GET', counter_key))
+    return last and last - tokens + 1 or take_tokens(counter_key, ttl)
   end
   if action ~= 'try' then
     local kind, waited = string.match(action, '^(%a+) (%d+)$')
@@ -54,6 +54,6 @@ local function acquire(lock, fence, queue, owner, ttl, action)
     -- Waiters ask again every second, so only a queue of dead waiters expires
     call('PEXPIRE', queue, '10000')
   end
-  return {holder, call('PTTL', lock), token_in(call('GET', fence)) or 0, now(), kept}
+  return {holder, call('PTTL', lock), token_in(call('GET', counter_key)) or 0, now(), kept}
 end
 

@@ -1,15 +1,15 @@
 -- Takes a lock from its holder, tells the instance of the holder, and serves the waiters.
 --
--- KEYS[1]  the lock: string, the token of the holder
--- KEYS[2]  its fence: string, the last fencing token given out
--- KEYS[3]  its queue: sorted set, the owner token of each waiter by the time since which it waits
+-- KEYS[1]  the lock: string, the owner ID of the holder
+-- KEYS[2]  its counter key: string, the last fencing token given out
+-- KEYS[3]  its queue: sorted set, the owner ID of each waiter by the time since which it waits
 -- KEYS[4]  the other holders of a shared lock: sorted set
 -- ARGV[1]  number of other holders to return
 --
 -- Returns what the lock was before, in the form of inspect.lua, but without waiters.
 
 -- include token.lua
--- include fence.lua
+-- include counter.lua
 -- include hand-over.lua
 -- include look.lua
 -- include limit.lua
@@ -33,7 +33,7 @@ for _, owner in ipairs(holders) do
     redis.pcall('PUBLISH', channels .. instance, 'revoked ' .. owner)
   end
 end
-trim_fence(KEYS[2], 0)
+trim_counter(KEYS[2], 0)
 call('DEL', KEYS[4])
 if serve(KEYS[1], KEYS[2], KEYS[3], holder) == 0 then
   call('DEL', KEYS[1])

@@ -2,7 +2,7 @@
 -- each argument of a script costs Redis as much as half a command:
 --
 -- channels   prefix of the channels on which instances get their hints
--- fence_ttl  shortest time to live of a fence, in milliseconds, as text
+-- fence_ttl  shortest time to live of a counter key, in milliseconds, as text
 -- tokens     number of fencing tokens of a grant
 -- turn       number of milliseconds for which a lock is kept for the waiter whose turn it is
 --
@@ -38,11 +38,11 @@ local function call_roll(lock, queue)
 end
 
 -- Serves the waiters of a lock that is free, or that its owner is leaving. The first waiter is told to ask, and the lock is kept
--- for it for a moment. Its question starts the full time to live.
+-- for it for a moment. Its request starts the full time to live.
 -- The score of a waiter in the queue is twice the time in microseconds at which it began to wait, plus one if it polls because it does
--- not hear of its turn (yet). The score is 0 from the turn of a waiter until its question, or negative if others share the lock.
+-- not hear of its turn (yet). The score is 0 from the turn of a waiter until its request, or negative if others share the lock.
 -- Returns the number of milliseconds for which the lock is kept, or 0 if there are no waiters.
-local function serve(lock, fence, queue, leaving)
+local function serve(lock, counter_key, queue, leaving)
   if call('EXISTS', queue) == 0 then
     return 0
   end
@@ -60,7 +60,7 @@ local function serve(lock, fence, queue, leaving)
       if tell(owner) or place % 2 == 1 then
         call('ZADD', queue, '0', owner)
         call('SET', lock, owner, 'PX', turn)
-        take_tokens(fence, turn)
+        take_tokens(counter_key, turn)
         return turn
       end
     end

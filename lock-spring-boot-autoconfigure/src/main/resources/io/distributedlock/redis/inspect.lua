@@ -1,12 +1,12 @@
 -- Looks at a lock without changing it.
 --
--- KEYS[1]  the lock: string, the token of the holder, with a time to live
--- KEYS[2]  its fence: string, the last fencing token
--- KEYS[3]  its queue: sorted set, the owner token of each waiter by the time since which it waits
--- KEYS[4]  the other holders of a shared lock: sorted set, their owner tokens by the end of their leases in milliseconds since 1970
+-- KEYS[1]  the lock: string, the owner ID of the holder, with a time to live
+-- KEYS[2]  its counter key: string, the last fencing token
+-- KEYS[3]  its queue: sorted set, the owner ID of each waiter by the time since which it waits
+-- KEYS[4]  the other holders of a shared lock: sorted set, their owner IDs by the end of their leases in milliseconds since 1970
 -- ARGV[1]  number of waiters and of other holders to return
 --
--- Returns {token of the holder or nil, milliseconds left to the holder, last fencing token or 0, time in microseconds, number
+-- Returns {owner ID of the holder or nil, milliseconds left to the holder, last fencing token or 0, time in microseconds, number
 -- of waiters, the first of them, other holders}.
 
 -- include token.lua

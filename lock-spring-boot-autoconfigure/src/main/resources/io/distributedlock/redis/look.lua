@@ -11,7 +11,7 @@ local function readable(reply)
   end
 end
 
--- Returns the token of the holder, or false if there is none.
+-- Returns the owner ID of the holder, or false if there is none.
 local function holder_in(reply)
   local holder = readable(reply)
   return holder == nil and '(not a string)' or holder

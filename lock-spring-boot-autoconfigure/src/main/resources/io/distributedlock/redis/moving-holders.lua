@@ -1,8 +1,8 @@
 -- Renews or ends the lease of one of the other holders with their key alone, while the slot of the lock moves as in moving-lock.lua.
 --
--- KEYS[1]  the other holders: sorted set, their owner tokens by the end of their leases, with a time to live
+-- KEYS[1]  the other holders: sorted set, their owner IDs by the end of their leases, with a time to live
 -- ARGV[1]  'renew', 'release' or 'keep' as in run-shared.lua, or 'clear' to remove all holders
--- ARGV[2]  token of the owner
+-- ARGV[2]  owner ID
 -- ARGV[3]  time to live its lease is to have from now, in milliseconds
 --
 -- Returns 1 if the owner was one of them, otherwise 0.

@@ -2,12 +2,12 @@
 -- another, some keys of a lock may have moved and others not, and no script can use them together. The lock is not handed over:
 -- waiters have to ask.
 --
--- KEYS[1]  the lock: string, the token of the holder, with a time to live
+-- KEYS[1]  the lock: string, the owner ID of the holder, with a time to live
 -- ARGV[1]  what to do: 'acquire' it, 'release' it, 'keep' it for the time to live, 'take' it from its holder, or only 'look'
--- ARGV[2]  token of the owner
+-- ARGV[2]  owner ID
 -- ARGV[3]  time to live with which the owner asks, in milliseconds
 --
--- Returns {1 if the owner holds the lock, or held it until it was released, otherwise 0, token of the holder before or an empty text,
+-- Returns {1 if the owner holds the lock, or held it until it was released, otherwise 0, owner ID of the holder before or an empty text,
 -- milliseconds that were left to it}.
 
 local action, owner, ttl = ARGV[1], ARGV[2], ARGV[3]

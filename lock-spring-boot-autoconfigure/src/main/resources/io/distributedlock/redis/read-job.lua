@@ -3,7 +3,7 @@
 -- KEYS[1]  the lock of the job
 -- KEYS[2]  its record: string, a version, a space and a text, with a time to live
 --
--- Returns the version (0 if there is no record), the text, the token of the holder ('' if there is none) and the time in milliseconds.
+-- Returns the version (0 if there is no record), the text, the owner ID of the holder ('' if there is none) and the time in milliseconds.
 
 -- include look.lua
 -- include job-record.lua

@@ -2,13 +2,13 @@
 -- Returns 1 if the owner held the lock, otherwise 0. If the lock is kept for a waiter now, the result is the number of
 -- milliseconds after which to release once more, which checks whether that waiter has asked. The number is negative if the owner
 -- did not hold the lock.
-local function release(lock, fence, queue, owner, ttl)
+local function release(lock, counter_key, queue, owner, ttl)
   local holder = call('GET', lock)
   if holder == owner then
     if ttl - fence_ttl > 0 then
-      trim_fence(fence, 0)
+      trim_counter(counter_key, 0)
     end
-    local kept = serve(lock, fence, queue, owner)
+    local kept = serve(lock, counter_key, queue, owner)
     if kept > 0 then
       return kept
     end
@@ -16,6 +16,6 @@ local function release(lock, fence, queue, owner, ttl)
     return 1
   end
   call('ZREM', queue, owner)
-  return holder and 0 or -serve(lock, fence, queue)
+  return holder and 0 or -serve(lock, counter_key, queue)
 end
 

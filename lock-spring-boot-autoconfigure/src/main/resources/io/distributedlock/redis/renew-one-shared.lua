@@ -1,8 +1,8 @@
 -- Does what renew-one.lua does, for one of several holders.
 --
 -- KEYS[1]  the lock: string, the token of one of the holders, with a time to live
--- KEYS[2]  its other holders: sorted set, their owner tokens by the end of their leases, with a time to live
--- ARGV[1]  token of the owner
+-- KEYS[2]  its other holders: sorted set, their owner IDs by the end of their leases, with a time to live
+-- ARGV[1]  owner ID
 -- ARGV[2]  time to live with which it has asked for the lock, in milliseconds
 --
 -- Returns 1 if the owner is one of the holders, otherwise 0.

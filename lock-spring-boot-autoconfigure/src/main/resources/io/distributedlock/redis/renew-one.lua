@@ -2,8 +2,8 @@
 -- Its time to live starts anew, because it may have been granted by a server from which this one has taken over since, with
 -- an older state of it.
 --
--- KEYS[1]  the lock: string, the token of the holder, with a time to live
--- ARGV[1]  token of the owner
+-- KEYS[1]  the lock: string, the owner ID of the holder, with a time to live
+-- ARGV[1]  owner ID
 -- ARGV[2]  time to live with which the owner has asked for it, in milliseconds
 --
 -- Returns 1 if the owner holds the lock, otherwise 0.

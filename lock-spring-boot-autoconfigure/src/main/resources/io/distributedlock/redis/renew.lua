@@ -1,8 +1,8 @@
--- Renews leases. A lease is renewed only if its owner still holds the lock, and is never shortened. The fence lasts at least as
+-- Renews leases. A lease is renewed only if its owner still holds the lock, and is never shortened. The counter key lasts at least as
 -- long as the lock, because it shows when the lock was acquired.
 --
--- KEYS[2i-1]  a lock: string, the token of the holder, with a time to live
--- KEYS[2i]    its fence: string, the last fencing token given out, with a time to live
+-- KEYS[2i-1]  a lock: string, the owner ID of the holder, with a time to live
+-- KEYS[2i]    its counter key: string, the last fencing token given out, with a time to live
 -- ARGV[2i-1]  token of its owner
 -- ARGV[2i]    time to live it is to have from now, in milliseconds
 --

@@ -123,7 +123,7 @@ local function leave(lock, queue, holders, owner)
   return held, waiters
 end
 
--- Number of waiters that may have a place before they have asked. Their questions let in the next. So scripts stay short, and an
+-- Number of waiters that may have a place before they have asked. Their requests let in the next. So scripts stay short, and an
 -- instance can ask for all of its waiters in time.
 local wave = 100
 
@@ -170,7 +170,7 @@ end
 
 -- Does what acquire does, for an owner that accepts others. If it has let waiters in, returns {first fencing token, number of
 -- milliseconds after which to check whether they have asked}. The first waiter for a permit learns when the first of all leases ends.
-local function share(lock, fence, queue, holders, owner, ttl, action)
+local function share(lock, counter_key, queue, holders, owner, ttl, action)
   local last, shared, waiters = look(lock, queue)
   local limit = tonumber(string.match(owner, '~(%d*)$', -10)) or math.huge
   local token
@@ -186,7 +186,7 @@ local function share(lock, fence, queue, holders, owner, ttl, action)
         -- It had a place, but asks too late. It gets its old place in the queue
         call('ZREM', queue, owner)
       end
-      local busy = acquire(lock, fence, queue, owner, ttl, action)
+      local busy = acquire(lock, counter_key, queue, owner, ttl, action)
       kept = admit(lock, queue, holders, owner)
       busy[5] = kept
       last, shared, waiters = look(lock, queue)
@@ -201,13 +201,13 @@ local function share(lock, fence, queue, holders, owner, ttl, action)
     last = hold(lock, holders, last, owner, ttl)
     if known_token and ttl - fence_ttl <= 0 then
       token = known_token + tokens
-      call('SET', fence, token + tokens - 1, 'KEEPTTL')
+      call('SET', counter_key, token + tokens - 1, 'KEEPTTL')
     else
-      token = take_tokens(fence, ttl)
+      token = take_tokens(counter_key, ttl)
     end
     known_lock, known_last, known_token = not waiters and lock, last, token
   else
-    token = acquire(lock, fence, queue, owner, ttl, action)
+    token = acquire(lock, counter_key, queue, owner, ttl, action)
     if type(token) ~= 'number' then
       return token
     end
@@ -222,16 +222,16 @@ local function share(lock, fence, queue, holders, owner, ttl, action)
 end
 
 -- Does what release does, for an owner that accepts others.
-local function unshare(lock, fence, queue, holders, owner, ttl)
+local function unshare(lock, counter_key, queue, holders, owner, ttl)
   local held, waiters = leave(lock, queue, holders, owner)
   if held and ttl - fence_ttl > 0 then
-    trim_fence(fence, tonumber(redis.pcall('PTTL', lock)) or 0)
+    trim_counter(counter_key, tonumber(redis.pcall('PTTL', lock)) or 0)
   end
   local kept = 0
   if waiters then
     call('ZREM', queue, owner)
     local done, reply = pcall(function()
-      return call('EXISTS', lock) == 0 and serve(lock, fence, queue) or admit(lock, queue, holders)
+      return call('EXISTS', lock) == 0 and serve(lock, counter_key, queue) or admit(lock, queue, holders)
     end)
     -- While a slot moves, Redis refuses the keys that `leave` has deleted. The owner has left all the same
     kept = done and reply or 0
@@ -252,21 +252,21 @@ local function last_with(owner, lock, queue, holders)
 end
 
 -- Renews the lease of one of several holders. Returns 1 if it still has one, otherwise 0.
-local function renew(lock, fence, queue, holders, owner, ttl)
+local function renew(lock, counter_key, queue, holders, owner, ttl)
   local last = last_with(owner, lock, queue, holders)
   if not last then
     return 0
   end
   hold(lock, holders, last, owner, ttl)
-  if call('PTTL', fence) < tonumber(ttl) then
-    call('PEXPIRE', fence, ttl)
+  if call('PTTL', counter_key) < tonumber(ttl) then
+    call('PEXPIRE', counter_key, ttl)
   end
   return 1
 end
 
 -- Lets the lease of one of several holders end after the time to live. Waiters do not know this new end, so they are told to ask
 -- again. Returns 1 if it had one, otherwise 0.
-local function keep(lock, fence, queue, holders, owner, ttl)
+local function keep(lock, counter_key, queue, holders, owner, ttl)
   local last = last_with(owner, lock, queue, holders)
   if not last then
     return 0
@@ -279,7 +279,7 @@ local function keep(lock, fence, queue, holders, owner, ttl)
   else
     hold(lock, holders, last, owner, ttl)
   end
-  trim_fence(fence, call('PTTL', lock))
+  trim_counter(counter_key, call('PTTL', lock))
   for _, waiter in ipairs(call('ZRANGE', queue, '0', '99')) do
     tell(waiter)
   end

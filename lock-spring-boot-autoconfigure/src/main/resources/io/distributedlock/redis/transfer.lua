@@ -1,7 +1,7 @@
 -- Gives a lock to another owner, so that it is never free in between. Also for a node of a quorum.
 --
--- KEYS[1]  the lock: string, the token of the holder, with a time to live
--- ARGV[1]  token of the owner
+-- KEYS[1]  the lock: string, the owner ID of the holder, with a time to live
+-- ARGV[1]  owner ID
 -- ARGV[2]  time to live the lock is to have from now, in milliseconds
 -- ARGV[3]  token of the new owner
 --

@@ -2,7 +2,7 @@
 -- script if that is all there is to do. Otherwise `replies` has the results so far, and the script goes on with the next lock,
 -- which is unchanged. Errors and every unusual case are left to that second attempt, too.
 -- It comes before the other parts and calls none of their functions: Redis defines functions anew in each call, which for those of
--- fence.lua alone costs as much as two commands.
+-- counter.lua alone costs as much as two commands.
 
 local KEYS, ARGV, try = KEYS, ARGV, redis.pcall
 local count = #ARGV / 3
@@ -30,14 +30,14 @@ if contended == 0 then
   local known_ttl, long_ttl, first_token, last_token
   for i = 1, count do
     local k = keys_each * (i - 1)
-    local lock, fence = KEYS[k + 1], KEYS[k + 2]
+    local lock, counter_key = KEYS[k + 1], KEYS[k + 2]
     local action, owner, ttl = ARGV[3 * i - 2], ARGV[3 * i - 1], ARGV[3 * i]
     if ttl ~= known_ttl then
       known_ttl, long_ttl = ttl, ttl - fence_ttl > 0
     end
     local reply = 1
     if action == 'release' then
-      -- A fence that was prolonged for the lock needs trim_fence
+      -- A counter key that was prolonged for the lock needs trim_counter
       if long_ttl or try('GET', lock) ~= owner or try('DEL', lock) ~= 1 then
         break
       end
@@ -47,7 +47,7 @@ if contended == 0 then
         if time.err then
           break
         end
-        -- The same tokens as take_tokens gives while the fence is behind the clock
+        -- The same tokens as take_tokens gives while the counter key is behind the clock
         first_token = time[1] * 1000000 + time[2]
         local token = first_token + tokens - 1
         last_token = string.format('%d%09d', math.floor(token / 1000000000), token % 1000000000)
@@ -57,11 +57,11 @@ if contended == 0 then
         break
       end
       local life = long_ttl and ttl or fence_ttl
-      local before = try('SET', fence, last_token, 'PX', life, 'GET')
+      local before = try('SET', counter_key, last_token, 'PX', life, 'GET')
       if before and (tonumber(before) or first_token) >= first_token then
-        -- The fence is ahead of the clock, or the key is no fence: undo both writes, and leave it to take_tokens
+        -- The counter key is ahead of the clock, or holds something else: undo both writes, and leave it to take_tokens
         if type(before) == 'string' then
-          redis.call('SET', fence, before, 'PX', life)
+          redis.call('SET', counter_key, before, 'PX', life)
         end
         redis.call('DEL', lock)
         break

@@ -2,7 +2,7 @@
 --
 -- KEYS[1]  the lock of the job
 -- KEYS[2]  its record: string, a version, a space and a text, with a time to live
--- ARGV[1]  token of the owner that must hold the lock, or '' to copy a record that a majority of Redlock nodes has accepted
+-- ARGV[1]  owner ID that must hold the lock, or '' to copy a record that a majority of Redlock nodes has accepted
 -- ARGV[2]  the version
 -- ARGV[3]  the text
 -- ARGV[4]  time to live of the record, in milliseconds

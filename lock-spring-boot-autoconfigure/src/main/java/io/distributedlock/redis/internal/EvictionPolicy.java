@@ -25,7 +25,7 @@ public record EvictionPolicy(String policy, boolean limited) {
 
 	/**
 	 * Read the policy of a server.
-	 * @param memory the answer to {@code INFO memory}
+	 * @param memory the reply to {@code INFO memory}
 	 * @return the policy
 	 */
 	public static EvictionPolicy read(String memory) {

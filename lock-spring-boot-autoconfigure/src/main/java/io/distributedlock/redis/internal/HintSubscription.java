@@ -25,8 +25,8 @@ import org.springframework.core.NestedExceptionUtils;
  * Subscription of this instance to its channel, which is the same for all locks. It
  * connects when it is first needed: an instance that never waits has no such connection.
  * <p>
- * An owner token means that it is the turn of this owner, {@code revoked <owner token>}
- * that its lock was taken by force. Both are only reasons to ask Redis.
+ * An owner ID means that it is the turn of this owner, {@code revoked <owner ID>} that
+ * its lock was taken by force. Both are only reasons to ask Redis.
  *
  * @since 0.1.0
  * @hidden
@@ -44,7 +44,7 @@ public final class HintSubscription {
 
 	/**
 	 * Start of the message for the holder of a lock that was released by force. Its owner
-	 * token follows.
+	 * ID follows.
 	 */
 	public static final String REVOKED = "revoked ";
 

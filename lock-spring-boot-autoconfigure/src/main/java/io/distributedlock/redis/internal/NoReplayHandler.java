@@ -36,11 +36,11 @@ final class NoReplayHandler extends ChannelInboundHandlerAdapter {
 
 	@Override
 	public void channelInactive(ChannelHandlerContext context) {
-		Collection<RedisCommand<?, ?, ?>> unanswered = this.commands.drainQueue();
+		Collection<RedisCommand<?, ?, ?>> pending = this.commands.drainQueue();
 		// First, so that Lettuce knows of the loss when a caller reacts to its failure
 		context.fireChannelInactive();
 		RedisException failure = new RedisException("Connection disconnected");
-		unanswered.forEach((command) -> command.completeExceptionally(failure));
+		pending.forEach((command) -> command.completeExceptionally(failure));
 	}
 
 }

@@ -56,7 +56,7 @@ public final class RedisErrors {
 	private static final String MOVED_MEANWHILE = "attempted to access a non local key";
 
 	/**
-	 * Part of the answer of a replica to {@code WAIT}.
+	 * Part of the reply of a replica to {@code WAIT}.
 	 */
 	private static final String WAIT_ON_A_REPLICA = "WAIT cannot be used with replica";
 
@@ -278,11 +278,11 @@ public final class RedisErrors {
 	}
 
 	/**
-	 * Return whether a failure is an answer of the server.
+	 * Return whether a failure is a reply of the server.
 	 * @param failure the failure of a lock command, translated or not
-	 * @return false if there was no answer, as the connection was lost
+	 * @return false if there was no reply, as the connection was lost
 	 */
-	public static boolean isAnswer(Throwable failure) {
+	public static boolean isReply(Throwable failure) {
 		return NestedExceptionUtils.getMostSpecificCause(failure) instanceof RedisCommandExecutionException;
 	}
 

@@ -34,7 +34,7 @@ public final class RedisKeys {
 
 	private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
-	private static final byte[] FENCE = bytes(":fence");
+	private static final byte[] COUNTER = bytes(":fence");
 
 	private static final byte[] QUEUE = bytes(":queue");
 
@@ -114,22 +114,22 @@ public final class RedisKeys {
 	}
 
 	/**
-	 * Return the key of the fence of a lock.
+	 * Return the counter key of a lock.
 	 * @param key the key as the user wrote it
 	 * @return the Redis key
 	 */
-	public byte[] fence(String key) {
-		return append(lock(key), FENCE);
+	public byte[] counter(String key) {
+		return append(lock(key), COUNTER);
 	}
 
 	/**
-	 * Return the keys of a lock, its fence and its queue, in this order.
+	 * Return the keys of a lock, its counter key and its queue, in this order.
 	 * @param key the key as the user wrote it
 	 * @return the Redis keys
 	 */
 	public byte[][] all(String key) {
 		byte[] lock = lock(key);
-		return new byte[][] { lock, append(lock, FENCE), append(lock, QUEUE) };
+		return new byte[][] { lock, append(lock, COUNTER), append(lock, QUEUE) };
 	}
 
 	/**
@@ -149,7 +149,7 @@ public final class RedisKeys {
 	 * @return the Redis keys
 	 */
 	public byte[][] shared(byte[] lock) {
-		return new byte[][] { lock, append(lock, FENCE), append(lock, QUEUE), append(lock, HOLDERS) };
+		return new byte[][] { lock, append(lock, COUNTER), append(lock, QUEUE), append(lock, HOLDERS) };
 	}
 
 	/**

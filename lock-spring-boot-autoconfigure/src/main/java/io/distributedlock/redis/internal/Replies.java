@@ -57,7 +57,7 @@ public final class Replies {
 	/**
 	 * Read the state of a lock.
 	 * @param key the key of the lock
-	 * @param reply token of the holder or null, its time to live in milliseconds, last
+	 * @param reply owner ID of the holder or null, its time to live in milliseconds, last
 	 * fencing token, time in microseconds and, unless they are not known, the number of
 	 * waiters and the first of them, and the other holders of a shared lock if there are
 	 * any
@@ -65,11 +65,11 @@ public final class Replies {
 	 */
 	public static LockState lockState(String key, List<Object> reply) {
 		String holder = (reply.get(0) != null) ? text(reply.get(0)) : null;
-		long fence = (Long) reply.get(2);
+		long lastToken = (Long) reply.get(2);
 		List<?> waiters = (reply.size() > 4) ? (List<?>) reply.get(5) : List.of();
 		int waiting = (reply.size() > 4) ? Math.toIntExact((Long) reply.get(4)) : 0;
-		return new LockState(key, holder, (holder != null) ? heldFor(holder, fence, (Long) reply.get(3)) : null,
-				(holder != null) ? timeToLive((Long) reply.get(1)) : Duration.ZERO, fence, texts(waiters), waiting,
+		return new LockState(key, holder, (holder != null) ? heldFor(holder, lastToken, (Long) reply.get(3)) : null,
+				(holder != null) ? timeToLive((Long) reply.get(1)) : Duration.ZERO, lastToken, texts(waiters), waiting,
 				(reply.size() > 6) ? texts((List<?>) reply.get(6)) : List.of());
 	}
 
@@ -90,14 +90,14 @@ public final class Replies {
 	 * Return how long a lock has been held. The fencing tokens of a grant start with its
 	 * time, or slightly later if grants follow one another within microseconds. The
 	 * latest grant of a shared lock may be that of another holder.
-	 * @param holder the token of the holder
-	 * @param fence the last fencing token, or 0 if it is not known any more
+	 * @param holder the owner ID of the holder
+	 * @param lastToken the last fencing token, or 0 if it is not known any more
 	 * @param now the time of the server, in microseconds
 	 * @return the time, or null if it is not known
 	 */
-	public static @Nullable Duration heldFor(String holder, long fence, long now) {
-		long grantedAt = fence - LockStore.TOKENS_PER_GRANT + 1;
-		return (fence > 0 && LeaseRequest.permits(holder) == 1)
+	public static @Nullable Duration heldFor(String holder, long lastToken, long now) {
+		long grantedAt = lastToken - LockStore.TOKENS_PER_GRANT + 1;
+		return (lastToken > 0 && LeaseRequest.permits(holder) == 1)
 				? Duration.of(Math.max(now - grantedAt, 0), ChronoUnit.MICROS) : null;
 	}
 

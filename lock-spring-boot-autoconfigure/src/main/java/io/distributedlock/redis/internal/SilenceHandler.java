@@ -20,7 +20,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
- * Closes a connection that gives no answer to a command, so that Lettuce connects again.
+ * Closes a connection that gives no reply to a command, so that Lettuce connects again.
  * The server may have vanished silently: its machine was switched off, or a load balancer
  * has forgotten the connection. TCP alone notices that after a quarter of an hour, and
  * until then every command would wait in vain.
@@ -44,7 +44,7 @@ final class SilenceHandler extends ChannelDuplexHandler {
 	static final Duration IDLE = Duration.ofSeconds(10);
 
 	/**
-	 * If the timer is late by this time, the whole JVM may have stood still: the answer
+	 * If the timer is late by this time, the whole JVM may have stood still: the reply
 	 * may have arrived, but is not read yet.
 	 */
 	private static final long STALL = Duration.ofMillis(100).toNanos();
@@ -76,7 +76,7 @@ final class SilenceHandler extends ChannelDuplexHandler {
 
 	/**
 	 * Create a handler.
-	 * @param ping makes a message that the server answers
+	 * @param ping makes a message that the server replies to
 	 */
 	SilenceHandler(TimeLimits limits, LongSupplier nanoTime, Supplier<Object> ping) {
 		this.limits = limits;

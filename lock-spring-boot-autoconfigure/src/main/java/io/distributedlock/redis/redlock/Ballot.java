@@ -11,10 +11,10 @@ import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One question to several nodes at the same time. It ends as soon as the answers decide,
- * or when the time is up. Later answers do not count.
+ * One request that is sent to several nodes at once. It ends as soon as the replies
+ * decide its result, or when the time is up. Later replies do not count.
  *
- * @param <V> the type of an answer
+ * @param <V> the type of a reply
  */
 abstract class Ballot<V> {
 
@@ -23,9 +23,9 @@ abstract class Ballot<V> {
 	private final List<NodeConnection> asked;
 
 	/**
-	 * The answer of each node, its exception, or null.
+	 * The reply of each node, its exception, or null.
 	 */
-	private final @Nullable Object[] answers;
+	private final @Nullable Object[] replies;
 
 	/**
 	 * The deadline of each node.
@@ -47,7 +47,7 @@ abstract class Ballot<V> {
 	Ballot(Quorum quorum, List<NodeConnection> asked) {
 		this.quorum = quorum;
 		this.asked = asked;
-		this.answers = new @Nullable Object[asked.size()];
+		this.replies = new @Nullable Object[asked.size()];
 		this.deadlines = new long[asked.size()];
 		this.missing = asked.size();
 	}
@@ -61,17 +61,17 @@ abstract class Ballot<V> {
 
 	/**
 	 * Ask the nodes. The ballot may end before this method returns, but not before all
-	 * nodes have been asked: the next command must not overtake the question on its way
-	 * to a node.
+	 * nodes have been asked: the next command must not overtake the request on its way to
+	 * a node.
 	 * @param timeout returns the nanoseconds to wait for a node
 	 */
-	final void ask(ToLongFunction<NodeConnection> timeout, Function<NodeConnection, CompletionStage<V>> question) {
+	final void ask(ToLongFunction<NodeConnection> timeout, Function<NodeConnection, CompletionStage<V>> request) {
 		long now = System.nanoTime();
 		for (int i = 0; i < this.asked.size(); i++) {
 			int number = i;
-			question.apply(this.asked.get(i))
-				.whenComplete((answer, failure) -> answerReceived(number,
-						(failure != null) ? Futures.unwrap(failure) : answer));
+			request.apply(this.asked.get(i))
+				.whenComplete(
+						(reply, failure) -> replyReceived(number, (failure != null) ? Futures.unwrap(failure) : reply));
 		}
 		// The nodes are at work meanwhile
 		this.askedAt = now;
@@ -93,14 +93,14 @@ abstract class Ballot<V> {
 		}
 	}
 
-	private void answerReceived(int number, Object answer) {
-		nodeAnswered(this.asked.get(number), (answer instanceof Throwable failure) ? failure : null);
+	private void replyReceived(int number, Object reply) {
+		nodeReplied(this.asked.get(number), (reply instanceof Throwable failure) ? failure : null);
 		boolean late;
 		boolean ends = false;
 		synchronized (this) {
 			late = this.over;
 			if (!late) {
-				this.answers[number] = answer;
+				this.replies[number] = reply;
 				this.missing--;
 				ends = endIfPossible();
 			}
@@ -109,7 +109,7 @@ abstract class Ballot<V> {
 			endedInTime();
 		}
 		else if (late) {
-			answeredLate(this.asked.get(number), vote(answer));
+			repliedLate(this.asked.get(number), vote(reply));
 		}
 	}
 
@@ -155,13 +155,13 @@ abstract class Ballot<V> {
 	 * ever.
 	 */
 	private boolean expectsMajority(long now) {
-		int expected = answers();
+		int expected = replyCount();
 		if (expected >= majority()) {
 			return false;
 		}
 		for (int i = 0; i < size(); i++) {
 			long silence = Math.min(now - this.askedAt, now - voter(i).repliedAt());
-			if (this.answers[i] == null && silence < toleratedSilence(i)) {
+			if (this.replies[i] == null && silence < toleratedSilence(i)) {
 				expected++;
 			}
 		}
@@ -184,12 +184,12 @@ abstract class Ballot<V> {
 	}
 
 	/**
-	 * Return the last deadline of the nodes that have not answered yet.
+	 * Return the last deadline of the nodes that have not replied yet.
 	 */
 	private long latestDeadline() {
 		long latest = this.deadline;
 		for (int i = 0; i < this.deadlines.length; i++) {
-			if (this.answers[i] == null && this.deadlines[i] - latest > 0) {
+			if (this.replies[i] == null && this.deadlines[i] - latest > 0) {
 				latest = this.deadlines[i];
 			}
 		}
@@ -204,12 +204,12 @@ abstract class Ballot<V> {
 	}
 
 	/**
-	 * Return whether the missing answers cannot change the result.
+	 * Return whether the missing replies cannot change the result.
 	 */
 	abstract boolean isDecided();
 
 	/**
-	 * Decide the result, before any late answer is handled. The answers do not change any
+	 * Decide the result, before any late reply is handled. The replies do not change any
 	 * more.
 	 */
 	void conclude() {
@@ -222,19 +222,19 @@ abstract class Ballot<V> {
 	abstract void ended();
 
 	/**
-	 * Handle any answer of a node, in time or not.
-	 * @param failure the failure of the question, or null
+	 * Handle any reply of a node, in time or not.
+	 * @param failure the failure of the request, or null
 	 */
-	void nodeAnswered(NodeConnection voter, @Nullable Throwable failure) {
+	void nodeReplied(NodeConnection voter, @Nullable Throwable failure) {
 		// Most ballots need only the result
 	}
 
 	/**
-	 * Handle an answer that came too late.
-	 * @param vote the answer, or null if it was a failure
+	 * Handle a reply that came too late.
+	 * @param vote the reply, or null if it was a failure
 	 */
-	void answeredLate(NodeConnection voter, @Nullable V vote) {
-		// Most questions need nothing more
+	void repliedLate(NodeConnection voter, @Nullable V vote) {
+		// Most requests need nothing more
 	}
 
 	/**
@@ -261,12 +261,12 @@ abstract class Ballot<V> {
 	}
 
 	/**
-	 * Return the number of nodes that have answered without a failure.
+	 * Return the number of nodes that have replied without a failure.
 	 */
-	final int answers() {
+	final int replyCount() {
 		int count = 0;
-		for (Object answer : this.answers) {
-			count += (answer != null && !(answer instanceof Throwable)) ? 1 : 0;
+		for (Object reply : this.replies) {
+			count += (reply != null && !(reply instanceof Throwable)) ? 1 : 0;
 		}
 		return count;
 	}
@@ -283,22 +283,22 @@ abstract class Ballot<V> {
 	}
 
 	/**
-	 * Return the answer of a node, or null if there is none or the question failed.
+	 * Return the reply of a node, or null if there is none or the request failed.
 	 */
 	final @Nullable V vote(int number) {
-		return vote(this.answers[number]);
+		return vote(this.replies[number]);
 	}
 
 	@SuppressWarnings("unchecked")
-	private @Nullable V vote(@Nullable Object answer) {
-		return (answer instanceof Throwable) ? null : (V) answer;
+	private @Nullable V vote(@Nullable Object reply) {
+		return (reply instanceof Throwable) ? null : (V) reply;
 	}
 
 	/**
-	 * Return the failure of the question to a node, or null.
+	 * Return the failure of the request to a node, or null.
 	 */
 	final @Nullable Throwable failure(int number) {
-		return (this.answers[number] instanceof Throwable failure) ? failure : null;
+		return (this.replies[number] instanceof Throwable failure) ? failure : null;
 	}
 
 }

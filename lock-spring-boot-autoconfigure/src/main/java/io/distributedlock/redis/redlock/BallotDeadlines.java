@@ -10,7 +10,7 @@ import io.distributedlock.internal.Sweep;
 
 /**
  * Tells ballots when their time is up. All ballots share one task, so a ballot that gets
- * its answers in time costs no timer operation.
+ * its replies in time costs no timer operation.
  */
 final class BallotDeadlines {
 
@@ -46,7 +46,7 @@ final class BallotDeadlines {
 
 	private void checkUnlessLate() {
 		if (this.sweep.lateBy(System.nanoTime()) >= STALL) {
-			// This thread was late, so the threads that read the answers may be late, too
+			// This thread was late, so the threads that read the replies may be late, too
 			this.timer.schedule(this::checkBallots, STALL / 2);
 		}
 		else {

@@ -27,7 +27,7 @@ final class Inspection extends Ballot<LockState> {
 
 	/**
 	 * Create an inspection.
-	 * @param thorough whether to wait for the answers of all nodes until the time is up,
+	 * @param thorough whether to wait for the replies of all nodes until the time is up,
 	 * even if some of them decide. Such an inspection serves a list, which leaves out a
 	 * lock that is in doubt
 	 */
@@ -59,8 +59,9 @@ final class Inspection extends Ballot<LockState> {
 	 * Return whether no owner can have a majority, whatever the other nodes would reply.
 	 */
 	private boolean hasNoHolder() {
-		return answers() >= majority() && replies().map(LockState::holder)
-			.allMatch((holder) -> holder == null || quorum().isImpossibleWithout(answers() - remaining(holder).size()));
+		return replyCount() >= majority() && replies().map(LockState::holder)
+			.allMatch((holder) -> holder == null
+					|| quorum().isImpossibleWithout(replyCount() - remaining(holder).size()));
 	}
 
 	private @Nullable LockState anyMark() {
@@ -95,7 +96,7 @@ final class Inspection extends Ballot<LockState> {
 	}
 
 	/**
-	 * Return the answer of the node with the most waiters.
+	 * Return the reply of the node with the most waiters.
 	 */
 	private LockState longestQueue() {
 		return replies().reduce(new LockState(this.key, null, Duration.ZERO, 0),
@@ -129,7 +130,7 @@ final class Inspection extends Ballot<LockState> {
 		if (held != null) {
 			this.result.complete(held);
 		}
-		else if (this.thorough ? answers() >= majority() : hasNoHolder()) {
+		else if (this.thorough ? replyCount() >= majority() : hasNoHolder()) {
 			LockState queue = longestQueue();
 			this.result.complete(new LockState(this.key, null, null, Duration.ZERO, latestToken(), queue.waiters(),
 					queue.waiting()));

@@ -1,8 +1,8 @@
 package io.distributedlock.redis.redlock;
 
 /**
- * Vote, lock or place of an owner that must be removed from a node. The removal may be
- * repeated.
+ * A vote, a lock or a place in the queue that an owner has left on a node, and that must
+ * be removed. The removal may be repeated.
  *
  * @param removal removes it now, and returns 1 if the owner held the lock, otherwise 0
  * @param sender sends the removal

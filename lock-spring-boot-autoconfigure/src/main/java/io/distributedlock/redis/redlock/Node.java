@@ -40,9 +40,10 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.core.NestedExceptionUtils;
 
 /**
- * One of the nodes. This class connects to it, checks the server behind each new
- * connection, decides whether it may vote, and notices when it does not answer. It also
- * compares the clocks, and removes what was left on the node while it was away.
+ * One of the Redis servers of the quorum. This class connects to it, checks the server
+ * behind each new connection, decides whether it may vote, and notices when it does not
+ * reply. It also compares the clocks, and removes what was left on the node while it was
+ * away.
  */
 final class Node {
 
@@ -79,7 +80,7 @@ final class Node {
 	private volatile @Nullable Throwable problem;
 
 	/**
-	 * The answer of the node to the last question for its vote, if that was an error.
+	 * The reply of the node to the last request for its vote, if that was an error.
 	 */
 	private volatile @Nullable String refusal;
 
@@ -172,8 +173,8 @@ final class Node {
 	}
 
 	/**
-	 * Note the result of a question for the vote of the node.
-	 * @param failure the failure of the question, or null
+	 * Note the result of a request for the vote of the node.
+	 * @param failure the failure of the request, or null
 	 */
 	void voted(@Nullable Throwable failure) {
 		if (failure == null) {
@@ -209,15 +210,15 @@ final class Node {
 	 * Check the server behind a new connection before it may vote.
 	 */
 	private void checkServer(StatefulRedisConnection<byte[], byte[]> connected) {
-		// All questions are asked at once: the node may be far away
+		// All requests are sent at once: the node may be far away
 		CompletionStage<Void> loaded = this.quorum.scripts().load(connected.async());
 		CompletionStage<Void> independent = refuseCluster(connected);
 		warnOfEvictions(connected);
 		CompletionStage<String> described = connected.async().info("server");
-		CompletionStage<String> answer = LockTimer.SHARED.limit(
+		CompletionStage<String> checked = LockTimer.SHARED.limit(
 				loaded.thenCompose((ignored) -> independent).thenCompose((ignored) -> described).toCompletableFuture(),
 				this.quorum.times().handshake(this.nodeSettings).toNanos());
-		answer.thenAccept((info) -> admit(connected, Replies.info(info))).whenComplete((ignored, failure) -> {
+		checked.thenAccept((info) -> admit(connected, Replies.info(info))).whenComplete((ignored, failure) -> {
 			if (failure != null) {
 				Connections.close(connected);
 				connectFailed(failure);
@@ -226,8 +227,8 @@ final class Node {
 	}
 
 	/**
-	 * Refuse a server that is part of a Cluster, and one that keeps no keys. The answer
-	 * to {@code INFO} depends on the kind and version of the server, but only a Cluster
+	 * Refuse a server that is part of a Cluster, and one that keeps no keys. The reply to
+	 * {@code INFO} depends on the kind and version of the server, but only a Cluster
 	 * refuses a command for keys in different slots.
 	 */
 	private CompletionStage<Void> refuseCluster(StatefulRedisConnection<byte[], byte[]> connected) {
@@ -362,9 +363,9 @@ final class Node {
 	private void sendHeartbeat(NodeConnection current, long askedAt) {
 		this.heartbeatAskedAt = askedAt;
 		readClock(current).whenComplete((ignored, failure) -> {
-			// An error is an answer, too
-			boolean answered = failure == null || Futures.unwrap(failure) instanceof RedisCommandExecutionException;
-			if (answered && current.equals(this.connection)) {
+			// An error is a reply, too
+			boolean replied = failure == null || Futures.unwrap(failure) instanceof RedisCommandExecutionException;
+			if (replied && current.equals(this.connection)) {
 				this.roundTrip = Duration.ofNanos(System.nanoTime() - askedAt);
 				this.heartbeatAskedAt = null;
 				removeLeftovers(current);
@@ -375,8 +376,8 @@ final class Node {
 	}
 
 	/**
-	 * Ask the node for its time. It is assumed to read its clock halfway between question
-	 * and answer.
+	 * Ask the node for its time. It is assumed to read its clock halfway between request
+	 * and reply.
 	 * @return a stage that ends when the time is known
 	 */
 	CompletionStage<Void> readClock(NodeConnection current) {

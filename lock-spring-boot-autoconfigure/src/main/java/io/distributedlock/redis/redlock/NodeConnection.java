@@ -161,7 +161,7 @@ final class NodeConnection {
 	}
 
 	/**
-	 * Remove something now, and once more when the node is back if there is no answer.
+	 * Remove something now, and once more when the node is back if there is no reply.
 	 * @return 1 if the owner held the lock, otherwise 0
 	 */
 	CompletionStage<Long> remove(Leftover leftover) {
@@ -199,7 +199,7 @@ final class NodeConnection {
 	}
 
 	CompletionStage<?> checkPublishing(RedisKeys keys, String channel) {
-		return PublishCheck.run(this.connection.async(), keys.fence("distributed-lock-start"), channel);
+		return PublishCheck.run(this.connection.async(), keys.counter("distributed-lock-start"), channel);
 	}
 
 	/**

@@ -39,7 +39,7 @@ final class NodeScripts {
 	private static final LuaScript INSPECT = LuaScript.load("redlock/inspect.lua");
 
 	/**
-	 * The token that all readers of a lock have together on a node: readers.lua.
+	 * The owner ID that all readers of a lock have together on a node: readers.lua.
 	 */
 	private static final String READERS = "readers@quorum/0:shared#";
 
@@ -88,7 +88,7 @@ final class NodeScripts {
 	}
 
 	/**
-	 * Load the scripts on a node before the first question. Without the permission, the
+	 * Load the scripts on a node before the first request. Without the permission, the
 	 * node gets each script with its first call.
 	 */
 	CompletionStage<Void> load(RedisScriptingAsyncCommands<byte[], byte[]> commands) {
@@ -118,13 +118,13 @@ final class NodeScripts {
 	 * Ask for the vote of a node.
 	 * @param token the first of the proposed fencing tokens
 	 * @param ahead by how many microseconds the last of them is ahead of the time. The
-	 * fence lasts longer by this time
+	 * counter key lasts longer by this time
 	 * @param ticket the ticket of a waiter, or null if the owner does not wait
 	 */
 	ScriptCall<?, Vote> acquire(LeaseRequest request, long token, long ahead, @Nullable Long ticket) {
-		long fence = Math.max(request.ttl().toMillis(), this.fenceTtl.toMillis()) + Math.max(ahead, 0) / 1000;
+		long counterTtl = Math.max(request.ttl().toMillis(), this.fenceTtl.toMillis()) + Math.max(ahead, 0) / 1000;
 		byte[][] arguments = withTicket(ticket, bytes(request.owner()), millis(request.ttl()), lastToken(token),
-				number(fence));
+				number(counterTtl));
 		return ScriptCall.list(isShared(request) ? this.share : this.acquire, (reply) -> Vote.of(reply, token),
 				lock(request), isShared(request) ? forReader("acquire", arguments) : arguments);
 	}

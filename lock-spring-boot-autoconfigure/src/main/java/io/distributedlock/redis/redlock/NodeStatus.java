@@ -9,8 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param address the address of the node
  * @param state its state
- * @param roundTrip the duration of the latest question, or null if there was no answer
- * yet
+ * @param roundTrip the duration of the latest request, or null if there was no reply yet
  * @param clockSkew the time by which its clock is ahead of the clock of this instance,
  * negative if it is behind, or null if it is not known
  * @param quarantine the time until it may vote, zero if it may vote now
@@ -32,17 +31,17 @@ public record NodeStatus(String address, State state, @Nullable Duration roundTr
 		UP,
 
 		/**
-		 * The node votes, but its latest answer came too late to count.
+		 * The node votes, but its latest reply came too late to count.
 		 */
 		SLOW,
 
 		/**
-		 * The node cannot be reached, has not answered for a second, or refuses to vote.
+		 * The node cannot be reached, has not replied for a second, or refuses to vote.
 		 */
 		DOWN,
 
 		/**
-		 * The node answers, but may have lost its data in a restart. It does not vote
+		 * The node replies, but may have lost its data in a restart. It does not vote
 		 * before all earlier leases have run out.
 		 */
 		QUARANTINED;

@@ -37,8 +37,8 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The nodes, from the start of the store to its stop: connects to them, decides which of
- * them may vote, and subscribes to their messages.
+ * The nodes of a {@link RedlockLockStore}, from its start to its stop. This class
+ * connects to them, decides which of them may vote, and subscribes to their messages.
  */
 final class Quorum {
 
@@ -77,7 +77,7 @@ final class Quorum {
 
 	private final List<HintSubscription> subscriptions = new ArrayList<>();
 
-	private final QuorumOwners owners;
+	private final QuorumOwnerRegistry owners;
 
 	private final ConcurrentMap<String, Node> byRunId = new ConcurrentHashMap<>();
 
@@ -101,7 +101,7 @@ final class Quorum {
 		this.times = new ReplyTimes(settings, listener.responseTimeout());
 		this.resources = LockClientResources.create(Optional.empty(), this.times.limits());
 		this.scripts = new NodeScripts(settings, turn, this.times::lag);
-		this.owners = new QuorumOwners(this, instance);
+		this.owners = new QuorumOwnerRegistry(this, instance);
 		nodes.forEach((node) -> add(node, this.scripts.channel(instance)));
 	}
 
@@ -151,7 +151,7 @@ final class Quorum {
 			.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)
 			.socketOptions(SocketOptions.builder().connectTimeout(this.settings.connectTimeout(node)).build())
 			.sslOptions(node.sslOptions())
-			// Each question has its own time-out
+			// Each request has its own time-out
 			.timeoutOptions(TimeoutOptions.create())
 			.build());
 		return client;
@@ -286,7 +286,7 @@ final class Quorum {
 		return this.scripts;
 	}
 
-	QuorumOwners owners() {
+	QuorumOwnerRegistry owners() {
 		return this.owners;
 	}
 
@@ -338,7 +338,7 @@ final class Quorum {
 	}
 
 	/**
-	 * Return the connections to all nodes that answer.
+	 * Return the connections to all nodes that reply.
 	 */
 	List<NodeConnection> connected() {
 		return this.nodes.stream().map(Node::connection).filter(Objects::nonNull).toList();
@@ -399,7 +399,7 @@ final class Quorum {
 				reasons.put(ballot.voter(i).node(), (ballot.vote(i) != null) ? "" : ballot.whyMissing(i));
 			}
 		}
-		return notReached(ballot.answers(), "replied", reasons);
+		return notReached(ballot.replyCount(), "replied", reasons);
 	}
 
 	/**

@@ -78,7 +78,7 @@ final class QuorumJobRecords implements JobRecordStore {
 
 		@Override
 		void ended() {
-			if (answers() < majority()) {
+			if (replyCount() < majority()) {
 				this.result.completeExceptionally(quorum().notReached(this));
 				return;
 			}
@@ -90,7 +90,7 @@ final class QuorumJobRecords implements JobRecordStore {
 		private long medianTime() {
 			Long micros = quorum().fencingTokens().now();
 			return (micros != null) ? micros / 1000
-					: replies().mapToLong(Snapshot::time).sorted().toArray()[answers() / 2];
+					: replies().mapToLong(Snapshot::time).sorted().toArray()[replyCount() / 2];
 		}
 
 	}

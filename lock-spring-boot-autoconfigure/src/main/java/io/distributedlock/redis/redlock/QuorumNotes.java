@@ -62,7 +62,7 @@ final class QuorumNotes implements NoteStore {
 
 		@Override
 		boolean isDecided() {
-			return answers() >= majority();
+			return replyCount() >= majority();
 		}
 
 		@Override

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * <li>The round ends as soon as the votes decide. With a majority of them the lock is
  * {@linkplain #granted granted}. Without it, the round withdraws all votes.
  * <li>After a {@linkplain #refused refusal} the owner starts another round if that may
- * succeed soon, or answers that the lock is busy.
+ * succeed soon, or replies that the lock is busy.
  * <li>The nodes note an owner that waits, and each tells it {@linkplain #hinted when it
  * is its turn}. Then the caller asks again.
  * </ol>
@@ -46,7 +46,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 	/**
 	 * How long an owner that does not wait goes on while others are ahead of it. This is
-	 * well within the time in which its caller expects an answer.
+	 * well within the time in which its caller expects a reply.
 	 */
 	private static final long PATIENCE_BEHIND_OTHERS = Duration.ofMillis(20).toNanos();
 
@@ -64,16 +64,15 @@ final class QuorumOwner implements ScriptCall.Sender {
 	private final BitSet hintedBy = new BitSet();
 
 	/**
-	 * The answer to the question that the nodes are being asked, or null if there is
-	 * none.
+	 * The reply to the request that is under way to the nodes, or null if there is none.
 	 */
-	private @Nullable CompletableFuture<AcquireReply> answer;
+	private @Nullable CompletableFuture<AcquireReply> pendingReply;
 
 	/**
-	 * The answer to questions that came after the nodes had been asked. A lease counts
-	 * from its question, so these need a round that starts later.
+	 * The reply to requests that came after the nodes had been asked. A lease counts from
+	 * its request, so these need a round that starts later.
 	 */
-	private @Nullable CompletableFuture<AcquireReply> nextAnswer;
+	private @Nullable CompletableFuture<AcquireReply> nextReply;
 
 	private boolean enqueue;
 
@@ -124,7 +123,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 	/**
 	 * Ask the nodes for the lock. If they are being asked already, ask again as soon as
-	 * they have answered.
+	 * they have replied.
 	 * @param enqueue whether the owner waits if the lock is busy
 	 */
 	CompletionStage<AcquireReply> ask(LeaseRequest request, boolean enqueue) {
@@ -132,9 +131,9 @@ final class QuorumOwner implements ScriptCall.Sender {
 		synchronized (this) {
 			this.request = request;
 			this.enqueue = enqueue;
-			if (this.answer != null) {
-				this.nextAnswer = (this.nextAnswer != null) ? this.nextAnswer : asked;
-				return this.nextAnswer;
+			if (this.pendingReply != null) {
+				this.nextReply = (this.nextReply != null) ? this.nextReply : asked;
+				return this.nextReply;
 			}
 			begin(asked);
 		}
@@ -143,7 +142,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 	}
 
 	private void begin(CompletableFuture<AcquireReply> asked) {
-		this.answer = asked;
+		this.pendingReply = asked;
 		this.askedAt = System.nanoTime();
 		this.repetitions = 0;
 		this.hinted = false;
@@ -167,7 +166,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 		}
 		this.quorum.readClocks().whenComplete((time, failure) -> {
 			if (failure != null) {
-				answer(null, (LockStoreException) failure);
+				reply(null, (LockStoreException) failure);
 			}
 			else {
 				startRound(time);
@@ -194,7 +193,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 	void granted(long token) {
 		this.grantedToken = token;
 		this.quorum.owners().granted(this);
-		answer(new Granted(token), null);
+		reply(new Granted(token), null);
 	}
 
 	/**
@@ -207,10 +206,10 @@ final class QuorumOwner implements ScriptCall.Sender {
 					? TimeUnit.NANOSECONDS.toMicros(Math.min(round.elapsed(), this.quorum.times().lag())) : 0;
 		}
 		if (this.ended) {
-			answer(notWanted(), null);
+			reply(notWanted(), null);
 		}
-		else if (round.answers() < this.quorum.majority()) {
-			answer(null, round.failure());
+		else if (round.replyCount() < this.quorum.majority()) {
+			reply(null, round.failure());
 		}
 		else if (round.isRepeated()) {
 			// The granted lease has run out
@@ -223,7 +222,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 		else {
 			String holder = round.holder();
 			if (holder != null) {
-				answer(busy(holder, round.remaining()), null);
+				reply(busy(holder, round.remaining()), null);
 			}
 			else {
 				votesSplit(round);
@@ -242,7 +241,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 			this.quorum.timer().schedule(this::tryAgain, delay);
 		}
 		else {
-			answer(busy(round.anyHolder(), Duration.ofNanos(delay)), null);
+			reply(busy(round.anyHolder(), Duration.ofNanos(delay)), null);
 		}
 	}
 
@@ -273,7 +272,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 	private void tryAgain() {
 		if (isOver()) {
-			answer(notWanted(), null);
+			reply(notWanted(), null);
 		}
 		else {
 			startRound();
@@ -285,25 +284,25 @@ final class QuorumOwner implements ScriptCall.Sender {
 	}
 
 	/**
-	 * Return the answer for an owner that does not want the lock any more, or got it by
-	 * an earlier question.
+	 * Return the reply for an owner that does not want the lock any more, or got it by an
+	 * earlier request.
 	 */
 	private Busy notWanted() {
 		return new Busy(this.request.owner(), Duration.ZERO, false);
 	}
 
 	/**
-	 * Answer the question, and start a round for the questions that have come since.
+	 * Reply to the request, and start a round for the requests that have come since.
 	 */
-	private void answer(@Nullable AcquireReply reply, @Nullable LockStoreException failure) {
+	private void reply(@Nullable AcquireReply reply, @Nullable LockStoreException failure) {
 		boolean over = isOver() || (failure != null && !(failure instanceof LockStoreUnavailableException));
 		CompletableFuture<AcquireReply> asked;
 		CompletableFuture<AcquireReply> next;
 		synchronized (this) {
-			asked = this.answer;
-			next = this.nextAnswer;
-			this.answer = null;
-			this.nextAnswer = null;
+			asked = this.pendingReply;
+			next = this.nextReply;
+			this.pendingReply = null;
+			this.nextReply = null;
 			if (next != null && !over) {
 				begin(next);
 			}
@@ -363,7 +362,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 				return;
 			}
 			this.hintedBy.clear();
-			if (this.answer != null) {
+			if (this.pendingReply != null) {
 				// The nodes may have been asked before the lock became free
 				this.hinted = true;
 				return;
@@ -432,14 +431,14 @@ final class QuorumOwner implements ScriptCall.Sender {
 	}
 
 	/**
-	 * Return whether the lease of the owner has run out, and no question is open.
+	 * Return whether the lease of the owner has run out, and no request is open.
 	 */
 	synchronized boolean isExpired(long now) {
-		return this.answer == null && now - this.usedUntil > 0;
+		return this.pendingReply == null && now - this.usedUntil > 0;
 	}
 
 	/**
-	 * The failure of a question that was not sent, because the owner had ended. There is
+	 * The failure of a request that was not sent, because the owner had ended. There is
 	 * no vote to withdraw. A needless release could overtake that of the caller, which
 	 * would then seem to have lost the lock.
 	 */

@@ -129,15 +129,15 @@ public final class RedlockLockStore implements LockStore {
 			return CompletableFuture.failedStage(refused);
 		}
 		boolean listening = enqueue && quorum.isListening();
-		CompletionStage<AcquireReply> answer = quorum.owners().of(request).ask(request, listening);
+		CompletionStage<AcquireReply> pending = quorum.owners().of(request).ask(request, listening);
 		if (enqueue && !listening) {
-			return answer.whenComplete((reply, failure) -> {
+			return pending.whenComplete((reply, failure) -> {
 				if (reply instanceof AcquireReply.Busy) {
 					quorum.listen();
 				}
 			});
 		}
-		return answer;
+		return pending;
 	}
 
 	@Override

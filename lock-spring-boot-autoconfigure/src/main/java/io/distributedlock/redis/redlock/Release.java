@@ -40,28 +40,28 @@ final class Release extends Ballot<Long> {
 		long now = System.nanoTime();
 		for (int i = 0; i < size(); i++) {
 			// A node in quarantine may have lost the lock
-			votes += (isAnswer(i, 0) && voter(i).isVoting(now)) ? 1 : 0;
+			votes += (isReply(i, 0) && voter(i).isVoting(now)) ? 1 : 0;
 		}
 		return quorum().isImpossibleWithout(votes);
 	}
 
-	private int count(long answer) {
+	private int count(long reply) {
 		int count = 0;
 		for (int i = 0; i < size(); i++) {
-			count += isAnswer(i, answer) ? 1 : 0;
+			count += isReply(i, reply) ? 1 : 0;
 		}
 		return count;
 	}
 
-	private boolean isAnswer(int number, long answer) {
+	private boolean isReply(int number, long reply) {
 		Long given = vote(number);
-		return given != null && given == answer;
+		return given != null && given == reply;
 	}
 
 	@Override
 	void ended() {
 		// A repeated release finds nothing any more
-		boolean isGone = answers() >= majority() && count(1) == 0;
+		boolean isGone = replyCount() >= majority() && count(1) == 0;
 		if (isHeld() || isNotHeld() || isGone) {
 			this.result.complete(isHeld());
 		}

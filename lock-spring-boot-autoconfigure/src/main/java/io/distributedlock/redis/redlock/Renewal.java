@@ -71,7 +71,7 @@ final class Renewal extends Ballot<List<Boolean>> {
 	}
 
 	@Override
-	void answeredLate(NodeConnection voter, @Nullable List<Boolean> vote) {
+	void repliedLate(NodeConnection voter, @Nullable List<Boolean> vote) {
 		restore(voter, vote);
 	}
 

@@ -6,7 +6,7 @@ import java.util.List;
 import io.distributedlock.redis.internal.Replies;
 
 /**
- * Answer of a node to the question for its vote.
+ * Reply of a node to the request for its vote.
  */
 sealed interface Vote {
 

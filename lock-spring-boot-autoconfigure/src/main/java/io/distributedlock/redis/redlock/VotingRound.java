@@ -64,9 +64,9 @@ final class VotingRound extends Ballot<Vote> {
 			return;
 		}
 		LeaseRequest asked = this.owner.request();
-		ScriptCall<?, Vote> question = quorum().scripts()
+		ScriptCall<?, Vote> call = quorum().scripts()
 			.acquire(asked, this.token, this.ahead, this.owner.waitingTicket());
-		ask((voter) -> voter.node().timeout(asked.ttl()), (voter) -> voter.vote(question, this.owner));
+		ask((voter) -> voter.node().timeout(asked.ttl()), (voter) -> voter.vote(call, this.owner));
 	}
 
 	private boolean isInReach(int number) {
@@ -104,8 +104,8 @@ final class VotingRound extends Ballot<Vote> {
 			return false;
 		}
 		// Lost. Wait until it is clear whether others have the votes or too few nodes
-		// answer
-		return votes + missing() < majority() && (answers() >= majority() || answers() + missing() < majority());
+		// reply
+		return votes + missing() < majority() && (replyCount() >= majority() || replyCount() + missing() < majority());
 	}
 
 	@Override
@@ -123,7 +123,7 @@ final class VotingRound extends Ballot<Vote> {
 			boolean missing = vote(i) == null && failure(i) == null;
 			boolean refused = vote(i) instanceof Taken || vote(i) instanceof Outdated;
 			boolean asked = !(failure(i) instanceof QuorumOwner.NotAskedException);
-			// Nodes that answer soon may well refuse, too
+			// Nodes that reply soon may well refuse, too
 			if (asked && !refused && (!missing || isTimeUp())) {
 				withdraw(voter(i));
 			}
@@ -132,15 +132,15 @@ final class VotingRound extends Ballot<Vote> {
 	}
 
 	/**
-	 * A node that has answered late, or whose connection broke, may have voted in vain.
+	 * A node that has replied late, or whose connection broke, may have voted in vain.
 	 */
 	@Override
-	void answeredLate(NodeConnection voter, @Nullable Vote vote) {
+	void repliedLate(NodeConnection voter, @Nullable Vote vote) {
 		if (!this.granted && (vote == null || isGiven(vote))) {
 			withdraw(voter);
 		}
 		else if (vote == null && this.owner.isEnded() && !this.owner.request().isMark()) {
-			// The question may reach the node after the release, which took another
+			// The request may reach the node after the release, which took another
 			// way
 			voter.node().removeLater(quorum().scripts().release(this.owner.request()));
 		}
@@ -164,7 +164,7 @@ final class VotingRound extends Ballot<Vote> {
 	}
 
 	@Override
-	void nodeAnswered(NodeConnection voter, @Nullable Throwable failure) {
+	void nodeReplied(NodeConnection voter, @Nullable Throwable failure) {
 		voter.node().voted(failure);
 	}
 
@@ -177,8 +177,8 @@ final class VotingRound extends Ballot<Vote> {
 	}
 
 	/**
-	 * Return whether an answer is a vote for these very tokens. A vote for earlier ones
-	 * may be withdrawn at any time.
+	 * Return whether a reply is a vote for these very tokens. A vote for earlier ones may
+	 * be withdrawn at any time.
 	 */
 	private boolean isGiven(@Nullable Vote vote) {
 		return vote instanceof Given given && given.token() == this.token;
@@ -300,7 +300,7 @@ final class VotingRound extends Ballot<Vote> {
 	}
 
 	/**
-	 * Return why too few nodes have answered. If so many refuse permanently that the rest
+	 * Return why too few nodes have replied. If so many refuse permanently that the rest
 	 * cannot form a majority, return their refusal.
 	 */
 	LockStoreException failure() {

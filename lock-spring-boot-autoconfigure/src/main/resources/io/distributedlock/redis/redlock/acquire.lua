@@ -3,16 +3,16 @@
 -- commands and few arguments, and converts no text to numbers, which costs as much as a command. The script makes the names of the
 -- other keys itself, as a node is never part of a Cluster.
 --
--- KEYS[1]  the lock: string, the token of the holder, with a time to live. Beside it there are
+-- KEYS[1]  the lock: string, the owner ID of the holder, with a time to live. Beside it there are
 --          :fence    string, the last fencing token this node has voted for, with a time to live; with a plus sign before it
 --                    if owners may wait
---          :waiters  sorted set of owner tokens by ticket, with a time to live
+--          :waiters  sorted set of owner IDs by ticket, with a time to live
 --          :turn     string, the token of the waiter for whom the free lock is kept, with a short time to live
 --          Beside all locks there is a key for each instance with waiters, while it is alive: turns.lua
--- ARGV[1]  token of the owner that asks
+-- ARGV[1]  owner ID that asks
 -- ARGV[2]  time to live of the lock, in milliseconds
 -- ARGV[3]  last of the fencing tokens it proposes
--- ARGV[4]  time to live of the fence, in milliseconds
+-- ARGV[4]  time to live of the counter key, in milliseconds
 -- ARGV[5]  ticket with which the owner waits if the lock is busy; missing if it does not wait
 -- ARGV[6]  with a ticket: the lag of its instance, in milliseconds
 --
@@ -20,16 +20,16 @@
 -- 1, if the owner has this node's vote for the fencing tokens it proposes;
 -- the last fencing token of a later vote, if the owner has that vote;
 -- the last fencing token of the node as a negative number, if the lock is free but the proposed tokens are not above it;
--- {milliseconds left, token of the owner that holds the lock or has its turn, last fencing token or 0}, if it is busy.
+-- {milliseconds left, owner ID that holds the lock or has its turn, last fencing token or 0}, if it is busy.
 -- (A list would cost Redis as much as the rest of the script, hence the numbers.)
 
 local lock, owner, ttl, last, fence_ttl = KEYS[1], ARGV[1], ARGV[2], ARGV[3], ARGV[4]
-local fence = lock .. ':fence'
+local counter_key = lock .. ':fence'
 
 local free = redis.call('SET', lock, owner, 'NX', 'PX', ttl)
 local latest
 if free then
-  latest = redis.call('SET', fence, last, 'PX', fence_ttl, 'GET')
+  latest = redis.call('SET', counter_key, last, 'PX', fence_ttl, 'GET')
   -- Numbers of the same length are in the same order as text. With a plus sign it is longer, as all times since
   -- September 2001 have 16 digits
   if not latest or (#latest == #last and latest < last) then
@@ -37,18 +37,18 @@ if free then
   end
 end
 
--- The rest is for a lock that is not free, that may have waiters, or whose fence is not below the
+-- The rest is for a lock that is not free, that may have waiters, or whose counter key is not below the
 -- proposed tokens.
 
 -- include token.lua
 -- include look.lua
--- include redlock/fence.lua
+-- include redlock/counter.lua
 -- include redlock/turns.lua
 
 local holder
 if free then
-  latest = as_fence(latest)
-  set_fence(lock, latest, fence_ttl)
+  latest = as_counter(latest)
+  set_counter(lock, latest, fence_ttl)
   holder = next_in_turn(lock, owner)
   if not holder or holder == owner then
     if tonumber(latest) >= tonumber(last) then
@@ -58,7 +58,7 @@ if free then
     redis.call('ZREM', lock .. ':waiters', owner)
     redis.call('DEL', lock .. ':turn')
     local others = redis.call('EXISTS', lock .. ':waiters') == 1
-    set_fence(lock, (others and '+' or '') .. last, fence_ttl)
+    set_counter(lock, (others and '+' or '') .. last, fence_ttl)
     return 1
   end
   redis.call('DEL', lock)
@@ -66,9 +66,9 @@ else
   holder = redis.call('GET', lock)
 end
 
-latest = fence_of(lock)
+latest = counter_of(lock)
 if holder == owner then
-  -- The owner asks again because answers were lost. It keeps the vote, and the time to live starts anew unless more is left. If
+  -- The owner asks again because replies were lost. It keeps the vote, and the time to live starts anew unless more is left. If
   -- the owner proposes higher tokens, the vote is for those from now on, and a withdrawal of the earlier vote has no effect
   if redis.call('PTTL', lock) < tonumber(ttl) then
     redis.call('PEXPIRE', lock, ttl)
@@ -77,7 +77,7 @@ if holder == owner then
     return tonumber(latest)
   end
   if tonumber(latest) < tonumber(last) then
-    set_fence(lock, string.match(latest, '^%+?') .. last, fence_ttl)
+    set_counter(lock, string.match(latest, '^%+?') .. last, fence_ttl)
   end
   return 1
 end

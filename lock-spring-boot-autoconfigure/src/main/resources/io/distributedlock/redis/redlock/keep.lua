@@ -1,7 +1,7 @@
 -- Lets a lock that its owner does not need any more expire on one node after a while.
 --
 -- KEYS[1]  the lock; the keys beside it are those of acquire.lua
--- ARGV[1]  token of the owner
+-- ARGV[1]  owner ID
 -- ARGV[2]  time to live the lock is to have from now, in milliseconds
 --
 -- Returns 1 if the owner held the lock, otherwise 0.

@@ -1,7 +1,7 @@
 -- Functions for readers, the owners that share a lock. On a node they have one string together, the same on all nodes, so that a
 -- majority agrees on the holder. Beside it there are
--- :readers  sorted set of their owner tokens by the end of their leases, in milliseconds since 1970
--- :votes    sorted set of their owner tokens by the last fencing token for which this node has voted. The empty text stands for all
+-- :readers  sorted set of their owner IDs by the end of their leases, in milliseconds since 1970
+-- :votes    sorted set of their owner IDs by the last fencing token for which this node has voted. The empty text stands for all
 --           owners before the first reader
 -- :invited  sorted set of the waiting readers that share the turn of another reader; it expires with that turn
 

@@ -2,8 +2,8 @@
 -- lock loses its place.
 -- A lock without waiters is released before any function is defined.
 --
--- KEYS[1]  the lock: string, the token of the holder; the keys beside it are those of acquire.lua
--- ARGV[1]  token of the owner
+-- KEYS[1]  the lock: string, the owner ID of the holder; the keys beside it are those of acquire.lua
+-- ARGV[1]  owner ID
 -- ARGV[2]  any text if the owner loses its place only and keeps the lock, otherwise missing
 --
 -- Returns 1 if the owner held the lock, otherwise 0.
@@ -21,7 +21,7 @@ end
 
 -- include token.lua
 -- include look.lua
--- include redlock/fence.lua
+-- include redlock/counter.lua
 -- include redlock/turns.lua
 
 readable(redis.pcall('ZREM', lock .. ':waiters', owner))

@@ -1,10 +1,10 @@
 -- Renews leases on one node. A lease is renewed only if its owner still has the vote, and is never shortened. The node may have
 -- voted for earlier tokens. From now on the vote is for those of the lease, and a withdrawal of the earlier ones has no effect.
--- The fence lasts at least as long as the lock, because it shows when the lock was acquired.
+-- The counter key lasts at least as long as the lock, because it shows when the lock was acquired.
 --
 -- KEYS     the locks; the keys beside them are those of acquire.lua
--- ARGV[1]  shortest time to live of a fence, in milliseconds
--- ARGV[3i-1]  token of the owner of lock i
+-- ARGV[1]  shortest time to live of a counter key, in milliseconds
+-- ARGV[3i-1]  owner ID of lock i
 -- ARGV[3i]    time to live it is to have from now, in milliseconds
 -- ARGV[3i+1]  last of the fencing tokens that the owner was granted, or '' if it is not known any more
 --
@@ -12,7 +12,7 @@
 
 -- include token.lua
 -- include look.lua
--- include redlock/fence.lua
+-- include redlock/counter.lua
 -- include redlock/turns.lua
 -- include redlock/readers.lua
 -- include lease.lua
@@ -24,10 +24,10 @@ for i, lock in ipairs(KEYS) do
   if holds(lock, owner) or read_on(lock, owner, ttl, token) then
     held[i] = 1
     renew_key(lock, ttl)
-    local latest = token ~= '' and fence_of(lock)
+    local latest = token ~= '' and counter_of(lock)
     if latest and tonumber(latest) < tonumber(token) then
       -- With the plus sign if there is one: owners may wait
-      set_fence(lock, string.match(latest, '^%+?') .. token, math.max(tonumber(ttl), tonumber(ARGV[1])))
+      set_counter(lock, string.match(latest, '^%+?') .. token, math.max(tonumber(ttl), tonumber(ARGV[1])))
     else
       renew_key(lock .. ':fence', ttl)
     end

@@ -2,25 +2,25 @@
 -- acquired the lock, or has lost it since.
 --
 -- KEYS[1]  the lock; the keys beside it are those of acquire.lua
--- ARGV[1]  token of the owner
+-- ARGV[1]  owner ID
 -- ARGV[2]  time to live of the lock, in milliseconds
 -- ARGV[3]  last of the fencing tokens that the owner was granted
--- ARGV[4]  time to live of the fence, in milliseconds
+-- ARGV[4]  time to live of the counter key, in milliseconds
 --
 -- Returns 1 if the owner has the vote now, otherwise 0.
 
 -- include token.lua
 -- include look.lua
--- include redlock/fence.lua
+-- include redlock/counter.lua
 
 local lock = KEYS[1]
 if not redis.call('SET', lock, ARGV[1], 'NX', 'PX', ARGV[2]) then
   return 0
 end
--- The fence never goes back: other owners may have proposed higher tokens here
-local latest = fence_of(lock)
+-- The counter key never goes back: other owners may have proposed higher tokens here
+local latest = counter_of(lock)
 if tonumber(latest) < tonumber(ARGV[3]) then
   -- With the plus sign if there is one: owners may wait
-  set_fence(lock, string.match(latest, '^%+?') .. ARGV[3], ARGV[4])
+  set_counter(lock, string.match(latest, '^%+?') .. ARGV[3], ARGV[4])
 end
 return 1

@@ -6,15 +6,15 @@
 
 -- include token.lua
 -- include look.lua
--- include redlock/fence.lua
+-- include redlock/counter.lua
 -- include redlock/turns.lua
 -- include redlock/readers.lua
 
 local lock = KEYS[1]
 
--- Records the vote for an owner. The fence never goes back, as readers do not enter in the order of their tokens.
+-- Records the vote for an owner. The counter key never goes back, as readers do not enter in the order of their tokens.
 local function vote(owner, ttl, last, fence_ttl)
-  local latest = fence_of(lock)
+  local latest = counter_of(lock)
   if redis.call('EXISTS', lock) == 0 then
     -- Another program may have deleted the lock of earlier readers, and a writer may have had it since
     redis.call('DEL', lock .. ':readers', lock .. ':votes')
@@ -23,7 +23,7 @@ local function vote(owner, ttl, last, fence_ttl)
   redis.call('ZADD', lock .. ':votes', last, owner)
   read(lock, owner, ttl)
   if tonumber(latest) < tonumber(last) then
-    set_fence(lock, string.match(latest, '^%+?') .. last, fence_ttl)
+    set_counter(lock, string.match(latest, '^%+?') .. last, fence_ttl)
   end
   return 1
 end
@@ -32,7 +32,7 @@ local scripts = {}
 
 function scripts.acquire(owner, ttl, last, fence_ttl, ticket, lag)
   if reads(lock, owner) then
-    -- Answers were lost
+    -- Replies were lost
     local voted = score(lock .. ':votes', owner)
     return voted > tonumber(last) and voted or vote(owner, ttl, last, fence_ttl)
   end
@@ -41,7 +41,7 @@ function scripts.acquire(owner, ttl, last, fence_ttl, ticket, lag)
     local first = ahead_of(lock, owner)
     if not first then
       -- Above the tokens of all writers before
-      local before = holder and score(lock .. ':votes', '') or tonumber(fence_of(lock))
+      local before = holder and score(lock .. ':votes', '') or tonumber(counter_of(lock))
       if before >= tonumber(last) then
         return -before
       end
@@ -56,7 +56,7 @@ function scripts.acquire(owner, ttl, last, fence_ttl, ticket, lag)
   if ticket then
     wait(lock, owner, ttl, ticket, lag)
   end
-  return {math.max(redis.call('PTTL', lock), redis.call('PTTL', lock .. ':turn')), holder, tonumber(fence_of(lock))}
+  return {math.max(redis.call('PTTL', lock), redis.call('PTTL', lock .. ':turn')), holder, tonumber(counter_of(lock))}
 end
 
 function scripts.withdraw(owner, last, ttl, ticket, lag)

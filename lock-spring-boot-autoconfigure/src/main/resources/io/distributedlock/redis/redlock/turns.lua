@@ -6,7 +6,7 @@
 -- several messages in this time (watch.lua). So all waiters of dead and hung instances together delay the others by this time only.
 local presence = 5 * keep_for
 
--- Returns the channel on which the instance of an owner hears of its turns, or false for an owner token of another program. A key
+-- Returns the channel on which the instance of an owner hears of its turns, or false for an owner ID of another program. A key
 -- with the name of the channel exists while the instance is alive. Both begin with the prefix of the locks, which ends before the
 -- brace.
 local function channel(lock, owner)
@@ -28,13 +28,13 @@ local function hint(lock, owner, instance)
   return type(receivers) == 'number' and receivers > 0 and keep_for + (tonumber(lag) or 0)
 end
 
--- Marks the fence with a plus sign for as long as owners may wait. The node then checks for waiters before it votes.
+-- Marks the counter key with a plus sign for as long as owners may wait. The node then checks for waiters before it votes.
 local function mark(lock, ttl)
-  local latest = fence_of(lock)
+  local latest = counter_of(lock)
   if string.sub(latest, 1, 1) ~= '+' then
     latest = '+' .. latest
   end
-  set_fence(lock, latest, math.max(tonumber(ttl), redis.call('PTTL', lock .. ':fence')))
+  set_counter(lock, latest, math.max(tonumber(ttl), redis.call('PTTL', lock .. ':fence')))
 end
 
 -- Removes the first waiter from the queue and returns it, or nil if there is none.

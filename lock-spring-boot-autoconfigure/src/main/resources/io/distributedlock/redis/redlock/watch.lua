@@ -3,14 +3,14 @@
 -- turn of the next one.
 --
 -- KEYS     the locks; the keys beside them are those of acquire.lua
--- ARGV[1]  owner token of one of the waiters
+-- ARGV[1]  owner ID of one of the waiters
 -- ARGV[2]  lag of the instance, in milliseconds
 --
 -- Returns 1 if the instance had counted as dead, so that its waiters may have lost their places, otherwise 0.
 
 -- include token.lua
 -- include look.lua
--- include redlock/fence.lua
+-- include redlock/counter.lua
 -- include redlock/turns.lua
 -- include redlock/readers.lua
 

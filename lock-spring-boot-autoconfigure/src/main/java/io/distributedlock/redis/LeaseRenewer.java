@@ -18,7 +18,7 @@ import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 /**
  * Renews many leases with few calls.
  */
-final class Renewals {
+final class LeaseRenewer {
 
 	private static final LuaScript RENEW = LuaScript.load("renew.lua");
 
@@ -28,7 +28,7 @@ final class Renewals {
 
 	private final MovingSlot movingSlot;
 
-	Renewals(RedisSession session, RedisKeys keys, MovingSlot movingSlot) {
+	LeaseRenewer(RedisSession session, RedisKeys keys, MovingSlot movingSlot) {
 		this.session = session;
 		this.keys = keys;
 		this.movingSlot = movingSlot;
@@ -45,7 +45,7 @@ final class Renewals {
 			}
 		}
 		byte[][] locks = requests.stream()
-			.flatMap((request) -> Stream.of(this.keys.lock(request.key()), this.keys.fence(request.key())))
+			.flatMap((request) -> Stream.of(this.keys.lock(request.key()), this.keys.counter(request.key())))
 			.toArray(byte[][]::new);
 		byte[][] arguments = requests.stream()
 			.flatMap((request) -> Stream.of(LockCommand.bytes(request.owner()), LockCommand.millis(request.ttl())))
@@ -62,7 +62,7 @@ final class Renewals {
 		return this.movingSlot
 			.renew(commands, this.keys.lock(request.key()), LockCommand.bytes(request.owner()),
 					LockCommand.millis(request.ttl()))
-			.thenApply(Renewals::renewReply)
+			.thenApply(LeaseRenewer::renewReply)
 			.exceptionally((failure) -> RenewReply.UNKNOWN);
 	}
 
@@ -77,7 +77,7 @@ final class Renewals {
 		return Replies.all(commands.stream()
 			.map((command) -> command.reply()
 				.thenApply((held) -> renewReply((Long) held == 1))
-				.exceptionally(Renewals::unknown)));
+				.exceptionally(LeaseRenewer::unknown)));
 	}
 
 	private static RenewReply unknown(Throwable failure) {

@@ -14,11 +14,11 @@ import static org.mockito.Mockito.RETURNS_DEEP_STUBS;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.never;
 
-class QuorumOwnersTests {
+class QuorumOwnerRegistryTests {
 
 	private final Quorum quorum = mock(RETURNS_DEEP_STUBS);
 
-	private final QuorumOwners owners = new QuorumOwners(this.quorum, "test@host/1:random");
+	private final QuorumOwnerRegistry owners = new QuorumOwnerRegistry(this.quorum, "test@host/1:random");
 
 	private final QuorumOwner owner = mock();
 

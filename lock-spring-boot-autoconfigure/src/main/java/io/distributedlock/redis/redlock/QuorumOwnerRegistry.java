@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * regularly that it is alive, and the nodes check those locks: a lock may have been
  * deleted or have run out, or the owner whose turn it was may be dead.
  */
-final class QuorumOwners {
+final class QuorumOwnerRegistry {
 
 	/**
 	 * How often to tell the nodes. They consider an instance dead after three times as
@@ -46,7 +46,7 @@ final class QuorumOwners {
 
 	private volatile int purgeSize = MIN_PURGE_SIZE;
 
-	QuorumOwners(Quorum quorum, String instance) {
+	QuorumOwnerRegistry(Quorum quorum, String instance) {
 		this.quorum = quorum;
 		this.instance = instance;
 	}
@@ -55,7 +55,7 @@ final class QuorumOwners {
 	 * Return the owner that a request names, a new one if it is not known.
 	 */
 	QuorumOwner of(LeaseRequest request) {
-		return this.known.compute(request.owner(), (token, owner) -> (owner != null && owner.isFor(request)) ? owner
+		return this.known.compute(request.owner(), (ownerId, owner) -> (owner != null && owner.isFor(request)) ? owner
 				: new QuorumOwner(this.quorum, request, ticket(request)));
 	}
 
@@ -120,21 +120,21 @@ final class QuorumOwners {
 
 	/**
 	 * Receive the message of a node that it is the turn of an owner.
-	 * @param message the owner token and the Redis key of the lock
+	 * @param message the owner ID and the Redis key of the lock
 	 */
 	void hinted(Node node, int number, String message) {
 		int space = message.indexOf(' ');
-		String token = message.substring(0, Math.max(space, 0));
-		QuorumOwner owner = this.known.get(token);
+		String ownerId = message.substring(0, Math.max(space, 0));
+		QuorumOwner owner = this.known.get(ownerId);
 		if (owner != null) {
 			owner.hinted(number);
 			return;
 		}
 		NodeConnection connection = node.connection();
-		if (connection != null && token.startsWith(this.instance + "#")) {
+		if (connection != null && ownerId.startsWith(this.instance + "#")) {
 			// The owner has ended, and its release has not reached the node
 			byte[] lock = message.substring(space + 1).getBytes(StandardCharsets.UTF_8);
-			connection.run(this.quorum.scripts().leave(lock, token));
+			connection.run(this.quorum.scripts().leave(lock, ownerId));
 		}
 	}
 
@@ -143,7 +143,7 @@ final class QuorumOwners {
 	 */
 	void waits(QuorumOwner owner) {
 		this.waiting.add(owner);
-		// The answer to an earlier question may remove it at any moment, but its release
+		// The reply to an earlier request may remove it at any moment, but its release
 		// must find it for as long as it waits
 		QuorumOwner current = this.known.putIfAbsent(owner.request().owner(), owner);
 		if (current != null && !current.equals(owner)) {
@@ -153,7 +153,7 @@ final class QuorumOwners {
 			forget(owner);
 		}
 		else if (owner.grantedToken() != null) {
-			// The answer to a later question was faster. A node that has taken this
+			// The reply to a later request was faster. A node that has taken this
 			// instance for dead would queue the holder again
 			this.waiting.remove(owner);
 		}
