@@ -109,7 +109,7 @@ abstract class Ballot<V> {
 			endedInTime();
 		}
 		else if (late) {
-			repliedLate(this.asked.get(number), vote(reply));
+			repliedLate(this.asked.get(number), asVote(reply));
 		}
 	}
 
@@ -286,11 +286,11 @@ abstract class Ballot<V> {
 	 * Return the reply of a node, or null if there is none or the request failed.
 	 */
 	final @Nullable V vote(int number) {
-		return vote(this.replies[number]);
+		return asVote(this.replies[number]);
 	}
 
 	@SuppressWarnings("unchecked")
-	private @Nullable V vote(@Nullable Object reply) {
+	private @Nullable V asVote(@Nullable Object reply) {
 		return (reply instanceof Throwable) ? null : (V) reply;
 	}
 
