@@ -6,6 +6,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
@@ -325,6 +326,11 @@ public final class CompanionKeysStore implements LockStore {
 	@Override
 	public CompletionStage<LockPage> scan(@Nullable String cursor, int size, Predicate<String> wanted) {
 		return this.store.scan(cursor, size, wanted);
+	}
+
+	@Override
+	public CompletionStage<Optional<Duration>> timeLeft(String key) {
+		return this.store.timeLeft(key);
 	}
 
 	@Override
