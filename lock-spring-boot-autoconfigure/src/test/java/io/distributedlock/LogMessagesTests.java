@@ -51,7 +51,7 @@ class LogMessagesTests {
 	 * do not find.
 	 */
 	private static final Map<String, List<String>> RELAYED = Map.ofEntries(Map.entry("EventThread", List.of()),
-			Map.entry("LockedMethods", List.of("Invalid %s on %s")),
+			Map.entry("LockedMethodRegistry", List.of("Invalid %s on %s")),
 			Map.entry("ListenerNotifier", List.of(" has failed, which has no effect on locks")),
 			Map.entry("LockStartLog", List.of()),
 			Map.entry("Node", List.of("%s may remove locks when its memory is full")),

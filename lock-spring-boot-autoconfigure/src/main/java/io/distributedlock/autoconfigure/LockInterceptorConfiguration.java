@@ -10,8 +10,8 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.interceptor.LockAutoProxyRegistrar;
 import io.distributedlock.interceptor.LockOverride;
-import io.distributedlock.interceptor.LockScopes;
 import io.distributedlock.interceptor.LockedBeansVerifier;
+import io.distributedlock.interceptor.call.SubscriptionScope;
 
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -53,7 +53,7 @@ class LockInterceptorConfiguration {
 	@ConditionalOnMissingBean(search = SearchStrategy.CURRENT)
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 	static LockAdvisor distributedLockAdvisor(ObjectProvider<LockOperations> lockOperations,
-			ObjectProvider<LockScopes> scopes, ObjectProvider<LockFailureHandler> failureHandler,
+			ObjectProvider<SubscriptionScope.Finder> scopes, ObjectProvider<LockFailureHandler> failureHandler,
 			ObjectProvider<LockFailureListener> failureListeners, ConfigurableEnvironment environment) {
 		LockAdvisor advisor = new LockAdvisor(lockOperations::getObject);
 		scopes.ifAvailable(advisor::setScopes);

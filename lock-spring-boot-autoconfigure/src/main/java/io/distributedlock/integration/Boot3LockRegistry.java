@@ -18,7 +18,7 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
 @SuppressWarnings({ "rawtypes", "unchecked" }) // not generic in Spring Integration 6
 public final class Boot3LockRegistry implements ExpirableLockRegistry, RenewableLockRegistry {
 
-	private final RegistryLocks<RegistryLock> locks;
+	private final RegistryLockCache<RegistryLock> locks;
 
 	/**
 	 * Create a registry.
@@ -26,10 +26,10 @@ public final class Boot3LockRegistry implements ExpirableLockRegistry, Renewable
 	 * @param spec the name and the settings of the locks, which must be exclusive
 	 */
 	public Boot3LockRegistry(LockOperations locks, LockSpec spec) {
-		this(new RegistryLocks<>(locks, spec, (operations, lock) -> new RegistryLock(operations, lock, false)));
+		this(new RegistryLockCache<>(locks, spec, (operations, lock) -> new RegistryLock(operations, lock, false)));
 	}
 
-	private Boot3LockRegistry(RegistryLocks<RegistryLock> locks) {
+	private Boot3LockRegistry(RegistryLockCache<RegistryLock> locks) {
 		this.locks = locks;
 	}
 

@@ -38,7 +38,7 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
 public final class DistributedLockRegistry
 		implements ExpirableLockRegistry<DistributedLock>, RenewableLockRegistry<DistributedLock> {
 
-	private final RegistryLocks<TtlLock> locks;
+	private final RegistryLockCache<TtlLock> locks;
 
 	/**
 	 * Create a registry.
@@ -46,10 +46,10 @@ public final class DistributedLockRegistry
 	 * @param spec the name and the settings of the locks, which must be exclusive
 	 */
 	public DistributedLockRegistry(LockOperations locks, LockSpec spec) {
-		this(new RegistryLocks<>(locks, spec, (operations, lock) -> new TtlLock(operations, lock, false)));
+		this(new RegistryLockCache<>(locks, spec, (operations, lock) -> new TtlLock(operations, lock, false)));
 	}
 
-	private DistributedLockRegistry(RegistryLocks<TtlLock> locks) {
+	private DistributedLockRegistry(RegistryLockCache<TtlLock> locks) {
 		this.locks = locks;
 	}
 

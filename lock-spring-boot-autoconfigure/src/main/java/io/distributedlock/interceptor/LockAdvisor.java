@@ -14,6 +14,7 @@ import io.distributedlock.LockFailureListener;
 import io.distributedlock.LockOperations;
 import io.distributedlock.boot3.Boot3;
 import io.distributedlock.interceptor.call.LockInterceptor;
+import io.distributedlock.interceptor.call.SubscriptionScope;
 import io.distributedlock.interceptor.key.KeySettings;
 import io.distributedlock.interceptor.key.LockEvaluationContext;
 import io.distributedlock.job.Jobs;
@@ -54,7 +55,7 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 
 	private final transient SingletonSupplier<LockOperations> lockOperations;
 
-	private transient @Nullable LockScopes scopes;
+	private transient SubscriptionScope.@Nullable Finder scopes;
 
 	private transient Supplier<? extends @Nullable LockFailureHandler> failureHandler = () -> null;
 
@@ -70,9 +71,9 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 
 	private boolean holdFormerKeys = true;
 
-	private transient @Nullable LockedMethods methods;
+	private transient @Nullable LockedMethodRegistry methods;
 
-	private transient @Nullable LockOverrides overrides;
+	private transient @Nullable LockOverrideRegistry overrides;
 
 	/**
 	 * Create an advisor.
@@ -88,7 +89,7 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 	 * Set the scopes of subscriptions to locked publishers. By default, there are none.
 	 * @param scopes finds the scope of a subscription
 	 */
-	public void setScopes(LockScopes scopes) {
+	public void setScopes(SubscriptionScope.Finder scopes) {
 		Assert.notNull(scopes, "'scopes' must not be null");
 		this.scopes = scopes;
 	}
@@ -161,12 +162,13 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 		super.setBeanFactory(beanFactory);
 		Assert.isInstanceOf(ConfigurableBeanFactory.class, beanFactory);
 		ConfigurableBeanFactory factory = (ConfigurableBeanFactory) beanFactory;
-		this.overrides = new LockOverrides(this.overridesByName);
+		this.overrides = new LockOverrideRegistry(this.overridesByName);
 		Jobs jobs = factory.getBeanProvider(Jobs.class).getIfAvailable();
 		LockAnnotationParser parser = new LockAnnotationParser(new EmbeddedValueResolver(factory),
 				new KeySettings(new SpelExpressionParser(), LockEvaluationContext.shared(factory), this.holdFormerKeys),
 				this.overrides, this.maxTtl, jobs);
-		this.methods = new LockedMethods(parser, usesClassProxies(factory), this.lenient, () -> beanClasses(factory));
+		this.methods = new LockedMethodRegistry(parser, usesClassProxies(factory), this.lenient,
+				() -> beanClasses(factory));
 		setAdvice(new LockInterceptor(this.methods::find, this.lockOperations, this::failureHandler,
 				() -> this.failureListeners.get(), this.scopes, jobs, new Marks(this.lockOperations::obtain, factory),
 				this.logContext));
@@ -177,12 +179,12 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 		return methods();
 	}
 
-	LockedMethods methods() {
+	LockedMethodRegistry methods() {
 		Assert.state(this.methods != null, "The bean factory must be set first");
 		return this.methods;
 	}
 
-	LockOverrides overrides() {
+	LockOverrideRegistry overrides() {
 		Assert.state(this.overrides != null, "The bean factory must be set first");
 		return this.overrides;
 	}

@@ -42,7 +42,7 @@ final class LockAnnotationParser {
 
 	private final KeySettings keys;
 
-	private final LockOverrides overrides;
+	private final LockOverrideRegistry overrides;
 
 	/**
 	 * The longest time to live on a quorum of nodes, or null if the store is not a
@@ -52,7 +52,7 @@ final class LockAnnotationParser {
 
 	private final @Nullable Jobs jobs;
 
-	LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys, LockOverrides overrides,
+	LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys, LockOverrideRegistry overrides,
 			@Nullable Duration maxTtl, @Nullable Jobs jobs) {
 		this.valueResolver = valueResolver;
 		this.keys = keys;

@@ -131,7 +131,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 			.anyMatch((type) -> !type.getProtectionDomain().equals(getClass().getProtectionDomain()));
 	}
 
-	private LockedBean lockedBean(String name, Class<?> userClass, LockedMethods methods) {
+	private LockedBean lockedBean(String name, Class<?> userClass, LockedMethodRegistry methods) {
 		return new LockedBean(userClass, !AopUtils.isJdkDynamicProxy(createdBean(name)), (method) -> {
 			LockedMethod locked = methods.find(method, userClass);
 			return (locked != null) ? locked.definitions() : List.of();
@@ -142,7 +142,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 	 * Return whether a class has locks. If it uses types that are not on the classpath,
 	 * this is unknown, but then it cannot be a bean.
 	 */
-	private static boolean hasLocks(Class<?> type, LockedMethods methods) {
+	private static boolean hasLocks(Class<?> type, LockedMethodRegistry methods) {
 		try {
 			return methods.hasLocks(type);
 		}
@@ -273,7 +273,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 						.equals(AopUtils.getMostSpecificMethod(method, userClass)));
 	}
 
-	private static void report(LockOverrides overrides) {
+	private static void report(LockOverrideRegistry overrides) {
 		Set<String> unused = overrides.unused();
 		if (!unused.isEmpty()) {
 			logger

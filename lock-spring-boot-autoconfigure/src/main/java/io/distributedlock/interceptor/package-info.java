@@ -1,5 +1,5 @@
 /**
- * Reads and checks {@code @DistributedLock} annotations. {@code LockedMethods} and
+ * Reads and checks {@code @DistributedLock} annotations. {@code LockedMethodRegistry} and
  * {@code LockAnnotationParser} describe each method as a {@code LockedMethod}, and
  * {@code LockAdvisor} adds the interceptor to its bean.
  * <p>

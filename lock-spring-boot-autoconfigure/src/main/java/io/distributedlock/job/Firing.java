@@ -29,7 +29,7 @@ public final class Firing {
 
 	private final @Nullable PlannedTask source;
 
-	private final Attempts attempts;
+	private final AttemptHistory attempts;
 
 	private final int round;
 
@@ -52,7 +52,7 @@ public final class Firing {
 		this.clock = clock;
 		this.dueTime = dueTime;
 		this.source = source;
-		this.attempts = new Attempts();
+		this.attempts = new AttemptHistory();
 		this.round = 0;
 		this.route = null;
 	}
@@ -166,7 +166,7 @@ public final class Firing {
 		return this.source;
 	}
 
-	Attempts attempts() {
+	AttemptHistory attempts() {
 		return this.attempts;
 	}
 

@@ -33,7 +33,7 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 
 /**
- * Stands between a registrar and its scheduler, and tells {@link PlannedTasks} of each
+ * Stands between a registrar and its scheduler, and tells {@link TaskRegistry} of each
  * task and its schedule.
  */
 final class FiringScheduler implements TaskScheduler {
@@ -42,7 +42,7 @@ final class FiringScheduler implements TaskScheduler {
 
 	private final Supplier<? extends @Nullable TaskScheduler> schedulerBean;
 
-	private final PlannedTasks tasks;
+	private final TaskRegistry tasks;
 
 	private final LongSupplier nanoTime;
 
@@ -51,7 +51,7 @@ final class FiringScheduler implements TaskScheduler {
 	private String lastMethod = "";
 
 	FiringScheduler(TaskScheduler scheduler, Supplier<? extends @Nullable TaskScheduler> schedulerBean,
-			PlannedTasks tasks, LongSupplier nanoTime) {
+			TaskRegistry tasks, LongSupplier nanoTime) {
 		this.scheduler = scheduler;
 		this.schedulerBean = schedulerBean;
 		this.tasks = tasks;

@@ -23,8 +23,8 @@ import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
-import io.distributedlock.job.Attempts.Attempt;
-import io.distributedlock.job.Attempts.Seen;
+import io.distributedlock.job.AttemptHistory.Attempt;
+import io.distributedlock.job.AttemptHistory.Seen;
 import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.store.JobRecordStore.Snapshot;
 import org.apache.commons.logging.Log;
@@ -179,7 +179,7 @@ public final class JobRun {
 	}
 
 	private boolean claims(JobRecord record, long now) {
-		return new DueTimes(this.job, record, now).claim(this.firing) || earlierAttempt() != null
+		return new DueTimeClaims(this.job, record, now).claim(this.firing) || earlierAttempt() != null
 				|| hasUnusedClaim(record);
 	}
 
@@ -381,7 +381,7 @@ public final class JobRun {
 			record.remove(JobRecord.FAILURE);
 		}
 		this.history.ended(now, thrown != null);
-		new DueTimes(this.job, record, now).ended(this.firing);
+		new DueTimeClaims(this.job, record, now).ended(this.firing);
 		// A hold that the application has chosen replaces ours, and binds all callers
 		this.keepsIdleLock = this.store.isShared() && this.spec.minHold() == null && this.spec.formerKeys().isEmpty()
 				&& !this.jobs.template().isToBeKept(claimed.lease());
@@ -467,7 +467,8 @@ public final class JobRun {
 
 	private RecordCopy nextVersion(Claim claimed) {
 		JobRecord record = claimed.record();
-		new DueTimes(this.job, record, now(claimed)).nextCron().ifPresent((next) -> record.set(JobRecord.NEXT, next));
+		new DueTimeClaims(this.job, record, now(claimed)).nextCron()
+			.ifPresent((next) -> record.set(JobRecord.NEXT, next));
 		return new RecordCopy(this.store, record.text(JobRecord.OWNER), claimed.version(),
 				claimed.version() + claimed.writes().getAndIncrement(), record.toString(), recordTtl(claimed),
 				this.job.limit(WRITE_LOCK_TTL, this.spec));
@@ -475,7 +476,7 @@ public final class JobRun {
 
 	private Duration recordTtl(Claim claimed) {
 		long now = now(claimed);
-		DueTimes dueTimes = new DueTimes(this.job, claimed.record(), now);
+		DueTimeClaims dueTimes = new DueTimeClaims(this.job, claimed.record(), now);
 		PlannedTask task = this.firing.source();
 		long planned = (task != null) ? task.nextDue(new Progress(dueTimes, now, true)).orElse(now) : now;
 		return SHORTEST_RECORD_TTL.plusMillis(2 * (dueTimes.next(now).reduce(Math.max(planned, now), Math::max) - now));

@@ -66,7 +66,7 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 
 	private final Supplier<Duration> gracePeriod;
 
-	private final PlannedTasks tasks = new PlannedTasks();
+	private final TaskRegistry tasks = new TaskRegistry();
 
 	private final Map<String, KnownJob> byName = new ConcurrentSkipListMap<>();
 
@@ -357,7 +357,7 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 		return (constant != null) ? constant : this.byName.get(spec.name());
 	}
 
-	PlannedTasks tasks() {
+	TaskRegistry tasks() {
 		return this.tasks;
 	}
 

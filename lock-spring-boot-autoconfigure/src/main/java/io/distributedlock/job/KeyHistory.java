@@ -124,9 +124,9 @@ final class KeyHistory {
 	/**
 	 * Describe the key, and remember what its record says.
 	 */
-	Report report(Snapshot snapshot, PlannedTasks all) {
+	Report report(Snapshot snapshot, TaskRegistry all) {
 		JobRecord record = new JobRecord(snapshot.text());
-		DueTimes dueTimes = new DueTimes(this.job, record, snapshot.time());
+		DueTimeClaims dueTimes = new DueTimeClaims(this.job, record, snapshot.time());
 		String outcome = JobStatus.outcome(record, snapshot.holder());
 		Progress progress;
 		boolean excused;

@@ -89,7 +89,7 @@ final class KnownJob {
 	 * @return waits for the replies, and gives the reports ordered by key. The threads of
 	 * the store must not make them, because that asks the scheduler
 	 */
-	Supplier<List<Report>> read(Function<String, JobStore> stores, PlannedTasks tasks) {
+	Supplier<List<Report>> read(Function<String, JobStore> stores, TaskRegistry tasks) {
 		Map<String, KeyHistory> own = histories().stream()
 			.collect(Collectors.toMap(KeyHistory::key, Function.identity()));
 		CompletableFuture<Set<String>> listed = (this.index != null) ? this.index.read()

@@ -84,7 +84,7 @@ final class PeriodicTask extends PlannedTask {
 		long start = inStore(this.first, progress.now());
 		long last = progress.last(this.task);
 		if (isRate()) {
-			long earliest = Math.max(last + interval() - DueTimes.tolerance(interval()), progress.end());
+			long earliest = Math.max(last + interval() - DueTimeClaims.tolerance(interval()), progress.end());
 			return OptionalLong.of(start + interval() * Math.max(-Math.floorDiv(start - earliest, interval()), 0));
 		}
 		if (progress.running()) {

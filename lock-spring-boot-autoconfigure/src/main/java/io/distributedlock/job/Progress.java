@@ -10,7 +10,7 @@ import io.distributedlock.job.Firing.Task;
  * @param settled no run is missing up to this time
  * @param running whether a run is in progress
  */
-record Progress(DueTimes dueTimes, long settled, boolean running) {
+record Progress(DueTimeClaims dueTimes, long settled, boolean running) {
 
 	long now() {
 		return this.dueTimes.now();

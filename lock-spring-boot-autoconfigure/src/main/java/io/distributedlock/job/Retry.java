@@ -52,7 +52,7 @@ final class Retry {
 
 	private final PlannedTask task;
 
-	private final Attempts attempts;
+	private final AttemptHistory attempts;
 
 	private final long gracePeriod;
 
@@ -99,7 +99,7 @@ final class Retry {
 	}
 
 	synchronized void add(JobRun run) {
-		if (this.open.size() < Attempts.LIMIT || this.open.containsKey(run.key())) {
+		if (this.open.size() < AttemptHistory.LIMIT || this.open.containsKey(run.key())) {
 			this.open.put(run.key(), run);
 			this.fresh.add(run.key());
 		}
@@ -280,7 +280,7 @@ final class Retry {
 	private static String otherKeys(List<JobRun> runs) {
 		if (runs.size() > 1) {
 			return " That applies to %s%d keys in all, and to any that the task has not reached."
-				.formatted((runs.size() < Attempts.LIMIT) ? "" : "at least ", runs.size());
+				.formatted((runs.size() < AttemptHistory.LIMIT) ? "" : "at least ", runs.size());
 		}
 		return runs.get(0).isKeyed() ? " That also applies to any key that the task has not reached." : "";
 	}

@@ -1,6 +1,6 @@
 /**
  * Scheduled jobs: once for each due time, with a record of the last run. Begin with
- * {@code JobRun}, which claims a due time. {@code PlannedTasks} learns the due times from
+ * {@code JobRun}, which claims a due time. {@code TaskRegistry} learns the due times from
  * the scheduler, {@code Retry} tries one again after a failure of the store, and
  * {@code KnownJob} reports to the endpoint and the gauges.
  */

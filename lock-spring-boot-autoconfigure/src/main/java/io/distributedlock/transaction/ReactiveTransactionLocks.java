@@ -6,7 +6,7 @@ import java.util.function.Supplier;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.ThreadBoundLease;
-import io.distributedlock.interceptor.LockScope;
+import io.distributedlock.interceptor.call.SubscriptionScope;
 import org.jspecify.annotations.Nullable;
 import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
@@ -25,7 +25,7 @@ final class ReactiveTransactionLocks implements TransactionSynchronization {
 
 	private final TransactionContext transaction;
 
-	private final LockScope scope;
+	private final SubscriptionScope scope;
 
 	private final boolean guarded;
 
@@ -37,7 +37,7 @@ final class ReactiveTransactionLocks implements TransactionSynchronization {
 	 * Create the locks of a transaction.
 	 * @param guarded whether a lost lock prevents the commit
 	 */
-	ReactiveTransactionLocks(TransactionContext transaction, LockScope scope, boolean guarded) {
+	ReactiveTransactionLocks(TransactionContext transaction, SubscriptionScope scope, boolean guarded) {
 		this.transaction = transaction;
 		this.scope = scope;
 		this.guarded = guarded;
@@ -61,7 +61,7 @@ final class ReactiveTransactionLocks implements TransactionSynchronization {
 		}
 	}
 
-	LockScope scope() {
+	SubscriptionScope scope() {
 		return this.scope;
 	}
 
@@ -123,7 +123,7 @@ final class ReactiveTransactionLocks implements TransactionSynchronization {
 		return Mono.defer(() -> this.endIsRegistered ? Mono.empty() : Mono.fromCompletionStage(this.scope::end));
 	}
 
-	private record End(LockScope scope, Disposable watch) implements TransactionSynchronization {
+	private record End(SubscriptionScope scope, Disposable watch) implements TransactionSynchronization {
 
 		@Override
 		public Mono<Void> afterCompletion(int status) {

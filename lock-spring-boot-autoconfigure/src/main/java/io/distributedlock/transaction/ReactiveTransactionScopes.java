@@ -3,8 +3,7 @@ package io.distributedlock.transaction;
 import java.util.concurrent.atomic.AtomicReference;
 
 import io.distributedlock.InternalApi;
-import io.distributedlock.interceptor.LockScope;
-import io.distributedlock.interceptor.LockScopes;
+import io.distributedlock.interceptor.call.SubscriptionScope;
 import io.distributedlock.interceptor.call.SubscriptionScope.InnerScopes;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.once.OnceCall;
@@ -27,7 +26,7 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
  * @hidden
  */
 @InternalApi
-public final class ReactiveTransactionScopes implements LockScopes {
+public final class ReactiveTransactionScopes implements SubscriptionScope.Finder {
 
 	private final OwnTransactions ownTransactions;
 
@@ -58,7 +57,7 @@ public final class ReactiveTransactionScopes implements LockScopes {
 	}
 
 	@Override
-	public @Nullable LockScope find(ContextView context) {
+	public @Nullable SubscriptionScope find(ContextView context) {
 		TransactionContext transaction = openTransaction(context);
 		return (transaction != null) ? scope(transaction, this.staleReads, this.commitGuard) : null;
 	}
@@ -109,12 +108,12 @@ public final class ReactiveTransactionScopes implements LockScopes {
 	 * Return the one scope of a transaction, in which subscriptions may run at the same
 	 * time.
 	 */
-	private static LockScope scope(TransactionContext transaction, StaleReadCheck staleReads, boolean guarded) {
+	private static SubscriptionScope scope(TransactionContext transaction, StaleReadCheck staleReads, boolean guarded) {
 		synchronized (transaction) {
 			ReactiveTransactionLocks locks = ReactiveTransactionLocks.find(transaction);
 			if (locks == null) {
 				locks = new ReactiveTransactionLocks(transaction,
-						new LockScope((spec) -> staleReads.check(spec, transaction)), guarded);
+						new SubscriptionScope((spec) -> staleReads.check(spec, transaction)), guarded);
 				new TransactionSynchronizationManager(transaction).registerSynchronization(locks);
 			}
 			return locks.scope();

@@ -419,7 +419,7 @@ class LockAnnotationParserTests {
 	@Test
 	void disabledLockIsNotTaken() throws Exception {
 		this.overrides = Map.of("orders", override("enabled", "false"));
-		LockedMethods methods = methods(true);
+		LockedMethodRegistry methods = methods(true);
 		assertThat(methods.hasLocks(EverythingSet.class)).isTrue();
 		assertThat(methods.find(EverythingSet.class.getDeclaredMethod("run"), EverythingSet.class).isDisabled())
 			.isTrue();
@@ -527,7 +527,7 @@ class LockAnnotationParserTests {
 	@ExtendWith(OutputCaptureExtension.class)
 	void lenientSourceLetsTheCallsOfABrokenMethodFail(CapturedOutput output) throws Exception {
 		this.lenient = true;
-		LockedMethods methods = methods(true);
+		LockedMethodRegistry methods = methods(true);
 		assertThat(methods.hasLocks(SecondMethodIsWrong.class)).isTrue();
 		assertThat(output).containsOnlyOnce("SecondMethodIsWrong.second(): ")
 			.contains("Until then, each call of the method fails.");
@@ -565,21 +565,21 @@ class LockAnnotationParserTests {
 	}
 
 	private LockedMethod locked(Class<?> type) {
-		LockedMethods methods = methods(true);
+		LockedMethodRegistry methods = methods(true);
 		assertThat(methods.hasLocks(type)).isTrue();
 		Method method = ReflectionUtils.findMethod(type, "run");
 		assertThat(method).isNotNull();
 		return methods.find(method, type);
 	}
 
-	private LockedMethods methods(boolean classProxies) {
+	private LockedMethodRegistry methods(boolean classProxies) {
 		PropertyPlaceholderHelper helper = new PropertyPlaceholderHelper("${", "}", ":", null, false);
 		EvaluationContext context = LockEvaluationContext.shared(new DefaultListableBeanFactory());
 		LockAnnotationParser parser = new LockAnnotationParser(
 				(value) -> value.equals(LENIENT) ? value : helper.replacePlaceholders(value, this.properties::get),
-				new KeySettings(new SpelExpressionParser(), context, true), new LockOverrides(this.overrides),
+				new KeySettings(new SpelExpressionParser(), context, true), new LockOverrideRegistry(this.overrides),
 				this.maxTtl, null);
-		return new LockedMethods(parser, classProxies, this.lenient, Stream::empty);
+		return new LockedMethodRegistry(parser, classProxies, this.lenient, Stream::empty);
 	}
 
 	/**

@@ -188,7 +188,7 @@ class LockProxyTests {
 
 	@Test
 	void doesNotMatchPrivateAndStaticMethodsOfAnnotatedClass() throws Exception {
-		LockedMethods pointcut = (LockedMethods) this.locks.advisor().getPointcut();
+		LockedMethodRegistry pointcut = (LockedMethodRegistry) this.locks.advisor().getPointcut();
 		Class<OnClassWithName> type = OnClassWithName.class;
 		assertThat(pointcut.matches(type.getDeclaredMethod("privateMethod"), type)).isFalse();
 		assertThat(pointcut.matches(type.getDeclaredMethod("staticMethod"), type)).isFalse();

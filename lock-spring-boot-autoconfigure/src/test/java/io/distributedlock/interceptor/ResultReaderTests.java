@@ -119,7 +119,7 @@ class ResultReaderTests {
 	}
 
 	private static LockedResult result(Class<?> type, String name) {
-		LockedMethods methods = new RecordingLocks().advisor().methods();
+		LockedMethodRegistry methods = new RecordingLocks().advisor().methods();
 		LockedMethod locked = Stream.of(type.getMethods(), type.getDeclaredMethods())
 			.flatMap(Stream::of)
 			.filter((method) -> method.getName().equals(name))

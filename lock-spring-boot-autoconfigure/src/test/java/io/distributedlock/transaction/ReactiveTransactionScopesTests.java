@@ -9,7 +9,7 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
-import io.distributedlock.interceptor.LockScope;
+import io.distributedlock.interceptor.call.SubscriptionScope;
 import io.distributedlock.metrics.LockStatistics;
 import io.distributedlock.metrics.LockStatistics.Counter;
 import io.distributedlock.testsupport.Oracle;
@@ -187,7 +187,7 @@ class ReactiveTransactionScopesTests {
 		transaction.setActualTransactionActive(true);
 		ReactiveTransactionScopes scopes = new ReactiveTransactionScopes(new OwnTransactions(() -> false, () -> null),
 				false);
-		AtomicReference<LockScope> second = new AtomicReference<>();
+		AtomicReference<SubscriptionScope> second = new AtomicReference<>();
 		Thread other = new Thread(() -> second.set(scopes.find(context)));
 		// They are sorted when the first subscription looks for the scope
 		transaction.registerSynchronization(new Sorted(() -> {
@@ -200,7 +200,7 @@ class ReactiveTransactionScopesTests {
 		}));
 		transaction.registerSynchronization(new Sorted(() -> {
 		}));
-		LockScope first = scopes.find(context);
+		SubscriptionScope first = scopes.find(context);
 		Awaitility.await().until(() -> !other.isAlive());
 		assertThat(first).isNotNull().isSameAs(second.get());
 	}

@@ -56,7 +56,7 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	private final Steps steps;
 
-	private final LockFailures failures;
+	private final FailureDispatcher failures;
 
 	private final @Nullable PublisherExecution publishers;
 
@@ -92,7 +92,7 @@ public final class LockInterceptor implements MethodInterceptor {
 		this.methods = methods;
 		this.lockOperations = lockOperations;
 		this.steps = new Steps(lockOperations);
-		this.failures = new LockFailures(failureHandler, failureListeners);
+		this.failures = new FailureDispatcher(failureHandler, failureListeners);
 		this.publishers = LockedResult.REACTOR_PRESENT
 				? new PublisherExecution(lockOperations, this.failures, scopes, jobs, marks) : null;
 		this.marks = marks;

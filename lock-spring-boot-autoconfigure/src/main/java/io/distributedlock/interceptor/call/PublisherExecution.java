@@ -37,7 +37,7 @@ final class PublisherExecution {
 
 	private final SingletonSupplier<LockOperations> lockOperations;
 
-	private final LockFailures failures;
+	private final FailureDispatcher failures;
 
 	private final SubscriptionScope.@Nullable Finder scopes;
 
@@ -45,7 +45,7 @@ final class PublisherExecution {
 
 	private final Marks marks;
 
-	PublisherExecution(SingletonSupplier<LockOperations> lockOperations, LockFailures failures,
+	PublisherExecution(SingletonSupplier<LockOperations> lockOperations, FailureDispatcher failures,
 			SubscriptionScope.@Nullable Finder scopes, @Nullable Jobs jobs, Marks marks) {
 		this.lockOperations = lockOperations;
 		this.failures = failures;

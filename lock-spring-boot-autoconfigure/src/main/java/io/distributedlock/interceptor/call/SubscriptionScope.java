@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
@@ -25,18 +26,26 @@ import reactor.util.context.ContextView;
  * @hidden
  */
 @InternalApi
-public abstract class SubscriptionScope {
+public final class SubscriptionScope {
 
 	private final Map<String, ReactiveHold> holds = new HashMap<>();
+
+	private final Consumer<LockSpec> check;
 
 	private boolean ended;
 
 	/**
-	 * Check a lock before this scope acquires and keeps it. An exception refuses the
-	 * lock.
-	 * @param spec the lock
+	 * Create a scope.
+	 * @param check is called before the scope acquires a lock that it is to keep. It may
+	 * refuse the lock with an exception
 	 */
-	protected abstract void check(LockSpec spec);
+	public SubscriptionScope(Consumer<LockSpec> check) {
+		this.check = check;
+	}
+
+	void check(LockSpec spec) {
+		this.check.accept(spec);
+	}
 
 	/**
 	 * Return the hold of a lock by this scope.

@@ -39,7 +39,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 /**
- * Tests for {@link LockFailures} and fallback methods: calls without their lock.
+ * Tests for {@link FailureDispatcher} and fallback methods: calls without their lock.
  */
 @ExtendWith(OutputCaptureExtension.class)
 class LockPoliciesTests {

@@ -19,7 +19,6 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.OnContention;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.interceptor.LockScope;
 import io.distributedlock.testsupport.Oracle;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
@@ -385,18 +384,18 @@ class ParallelSubscriptionsTests {
 
 	@Test
 	void waitForTheLockInAScopeThatHasEnded() {
-		LockScope scope = scope();
+		SubscriptionScope scope = scope();
 		Sinks.One<Object> work = Sinks.one();
 		CompletableFuture<Object> first = this.orders.pay("1", work.asMono())
-			.contextWrite((context) -> context.put(LockScope.class, scope))
+			.contextWrite((context) -> context.put(SubscriptionScope.class, scope))
 			.toFuture();
 		CompletableFuture<Object> second = this.orders.pay("1", Mono.just("second"))
-			.contextWrite((context) -> context.put(LockScope.class, scope))
+			.contextWrite((context) -> context.put(SubscriptionScope.class, scope))
 			.toFuture();
 		Awaitility.await().until(() -> !this.instances.isFree("1"));
 		scope.end();
 		CompletableFuture<Object> late = this.orders.pay("1", Mono.just("late"))
-			.contextWrite((context) -> context.put(LockScope.class, scope))
+			.contextWrite((context) -> context.put(SubscriptionScope.class, scope))
 			.toFuture();
 		this.instances.assertHeld("1");
 		work.tryEmitValue("first");
@@ -404,8 +403,8 @@ class ParallelSubscriptionsTests {
 		this.instances.awaitFree("1");
 	}
 
-	private static LockScope scope() {
-		return new LockScope((spec) -> {
+	private static SubscriptionScope scope() {
+		return new SubscriptionScope((spec) -> {
 		});
 	}
 
@@ -418,7 +417,7 @@ class ParallelSubscriptionsTests {
 			@Override
 			Flux<Object> run(Flux<Object> body, Orders orders) {
 				return Flux.usingWhen(Mono.fromSupplier(ParallelSubscriptionsTests::scope),
-						(scope) -> body.contextWrite((context) -> context.put(LockScope.class, scope)),
+						(scope) -> body.contextWrite((context) -> context.put(SubscriptionScope.class, scope)),
 						(scope) -> Mono.fromCompletionStage(scope::end));
 			}
 		},

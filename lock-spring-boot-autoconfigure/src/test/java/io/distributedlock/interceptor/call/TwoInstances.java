@@ -13,7 +13,6 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.ReleaseMode;
 import io.distributedlock.interceptor.LockAdvisor;
-import io.distributedlock.interceptor.LockScope;
 import io.distributedlock.memory.MemoryLockStore;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
@@ -75,7 +74,7 @@ public class TwoInstances {
 	@SuppressWarnings("unchecked")
 	<T> T proxy(T target, Supplier<LockOperations> locks, Advisor... inner) {
 		LockAdvisor advisor = new LockAdvisor(locks);
-		advisor.setScopes((context) -> context.getOrDefault(LockScope.class, null));
+		advisor.setScopes((context) -> context.getOrDefault(SubscriptionScope.class, null));
 		advisor.setBeanFactory(new DefaultListableBeanFactory());
 		advisor.setFailureHandler(() -> this.failureHandler);
 		ProxyFactory factory = new ProxyFactory(target);

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * guess would run a job twice. So an application with a job that is scheduled in code
  * then has all but the first of those tasks wrapped, too.
  */
-final class PlannedTasks {
+final class TaskRegistry {
 
 	/**
 	 * For the name of each {@code @Scheduled} job method, what to tell of its tasks.

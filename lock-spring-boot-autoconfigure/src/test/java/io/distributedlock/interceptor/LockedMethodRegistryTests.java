@@ -22,9 +22,9 @@ import org.springframework.util.function.SingletonSupplier;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for {@link LockedMethods}.
+ * Tests for {@link LockedMethodRegistry}.
  */
-class LockedMethodsTests {
+class LockedMethodRegistryTests {
 
 	private final RecordingLocks locks = new RecordingLocks();
 
@@ -42,8 +42,8 @@ class LockedMethodsTests {
 		};
 		EvaluationContext context = LockEvaluationContext.shared(new DefaultListableBeanFactory());
 		LockAnnotationParser annotationParser = new LockAnnotationParser((value) -> value,
-				new KeySettings(parser, context, true), new LockOverrides(Map.of()), null, null);
-		LockedMethods methods = new LockedMethods(annotationParser, true, false, Stream::empty);
+				new KeySettings(parser, context, true), new LockOverrideRegistry(Map.of()), null, null);
+		LockedMethodRegistry methods = new LockedMethodRegistry(annotationParser, true, false, Stream::empty);
 		ProxyFactory factory = new ProxyFactory(new Orders());
 		factory.setProxyTargetClass(true);
 		factory.addAdvice(new LockInterceptor(methods::find, SingletonSupplier.of(this.locks), () -> null, List::of,

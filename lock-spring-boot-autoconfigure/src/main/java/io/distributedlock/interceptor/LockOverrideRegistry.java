@@ -18,9 +18,10 @@ import org.apache.commons.logging.LogFactory;
  * Names are compared exactly, or else by their letters and digits in lower case, as
  * environment variables cannot contain other characters.
  */
-final class LockOverrides {
+final class LockOverrideRegistry {
 
-	private static final Log logger = LogFactory.getLog(LockOverrides.class);
+	// Applications may have set the level of this logger
+	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.LockOverrides");
 
 	private final Map<String, LockOverride> byName;
 
@@ -34,7 +35,7 @@ final class LockOverrides {
 
 	private final Warnings warnings = new Warnings();
 
-	LockOverrides(Map<String, LockOverride> byName) {
+	LockOverrideRegistry(Map<String, LockOverride> byName) {
 		this.byName = new TreeMap<>(byName);
 	}
 

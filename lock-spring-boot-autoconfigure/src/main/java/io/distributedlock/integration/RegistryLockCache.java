@@ -15,7 +15,7 @@ import org.springframework.util.Assert;
  *
  * @param <L> the type of the locks
  */
-final class RegistryLocks<L extends RegistryLock> {
+final class RegistryLockCache<L extends RegistryLock> {
 
 	private final LockOperations locks;
 
@@ -30,7 +30,7 @@ final class RegistryLocks<L extends RegistryLock> {
 
 	private final BiFunction<LockOperations, LockSpec, L> factory;
 
-	RegistryLocks(LockOperations locks, LockSpec spec, BiFunction<LockOperations, LockSpec, L> factory) {
+	RegistryLockCache(LockOperations locks, LockSpec spec, BiFunction<LockOperations, LockSpec, L> factory) {
 		Assert.notNull(locks, "'locks' must not be null");
 		Assert.notNull(spec, "'spec' must not be null");
 		Assert.isTrue(spec.permits() == 1, "'spec' must be exclusive: Spring Integration expects one holder at a time");
@@ -39,8 +39,8 @@ final class RegistryLocks<L extends RegistryLock> {
 		this.factory = factory;
 	}
 
-	RegistryLocks<L> withFactory(BiFunction<LockOperations, LockSpec, L> other) {
-		return new RegistryLocks<>(this.locks, this.spec, other);
+	RegistryLockCache<L> withFactory(BiFunction<LockOperations, LockSpec, L> other) {
+		return new RegistryLockCache<>(this.locks, this.spec, other);
 	}
 
 	L obtain(Object lockKey) {

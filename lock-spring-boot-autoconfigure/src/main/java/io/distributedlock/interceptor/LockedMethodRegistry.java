@@ -34,9 +34,10 @@ import org.springframework.util.ReflectionUtils;
  * Finds and caches the locked methods of all classes. It is also the pointcut of the
  * advisor, so the proxies and the interceptor always agree.
  */
-final class LockedMethods extends StaticMethodMatcherPointcut {
+final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 
-	private static final Log logger = LogFactory.getLog(LockedMethods.class);
+	// Applications may have set the level of this logger
+	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.LockedMethods");
 
 	private final LockAnnotationParser parser;
 
@@ -60,7 +61,7 @@ final class LockedMethods extends StaticMethodMatcherPointcut {
 	 * @param otherClasses the classes of all beans. If one of them has an invalid
 	 * annotation, all invalid annotations are reported
 	 */
-	LockedMethods(LockAnnotationParser parser, boolean classProxies, boolean lenient,
+	LockedMethodRegistry(LockAnnotationParser parser, boolean classProxies, boolean lenient,
 			Supplier<Stream<Class<?>>> otherClasses) {
 		this.parser = parser;
 		this.classProxies = classProxies;
@@ -215,7 +216,7 @@ final class LockedMethods extends StaticMethodMatcherPointcut {
 			return;
 		}
 		List<String> methods = Arrays.stream(ReflectionUtils.getUniqueDeclaredMethods(userClass))
-			.filter(LockedMethods::runsOnProxy)
+			.filter(LockedMethodRegistry::runsOnProxy)
 			.map(LockedMethod::describe)
 			.sorted()
 			.toList();

@@ -22,10 +22,10 @@ import org.springframework.scheduling.support.CronTrigger;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for {@link DueTimes}. Each test method is its own job. Times are minutes from the
- * midnight in UTC before the end of daylight saving time in Europe.
+ * Tests for {@link DueTimeClaims}. Each test method is its own job. Times are minutes
+ * from the midnight in UTC before the end of daylight saving time in Europe.
  */
-class DueTimesTests {
+class DueTimeClaimsTests {
 
 	private static final long MINUTE = 60_000;
 
@@ -143,8 +143,8 @@ class DueTimesTests {
 		return new Firing(task, due, clock, null, null);
 	}
 
-	private DueTimes at(long minute) {
-		return new DueTimes(this.job, this.record, time(minute));
+	private DueTimeClaims at(long minute) {
+		return new DueTimeClaims(this.job, this.record, time(minute));
 	}
 
 	private static long time(long minute) {

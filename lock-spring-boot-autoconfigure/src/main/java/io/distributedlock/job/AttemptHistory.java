@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * What the calls of one {@link Firing} have done and seen, by the key of the job. This is
  * known even if the store has lost its records, so a {@link Retry} repeats no run.
  */
-final class Attempts {
+final class AttemptHistory {
 
 	static final int LIMIT = 10_000;
 

@@ -26,9 +26,10 @@ import org.springframework.util.ClassUtils;
 /**
  * Handles calls whose locks were not acquired, as their annotations say.
  */
-final class LockFailures {
+final class FailureDispatcher {
 
-	private static final Log logger = LogFactory.getLog(LockFailures.class);
+	// Applications may have set the level of this logger
+	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.call.LockFailures");
 
 	private final Supplier<? extends @Nullable LockFailureHandler> handler;
 
@@ -42,7 +43,7 @@ final class LockFailures {
 	 * null
 	 * @param listeners supplies the listeners
 	 */
-	LockFailures(Supplier<? extends @Nullable LockFailureHandler> handler,
+	FailureDispatcher(Supplier<? extends @Nullable LockFailureHandler> handler,
 			Supplier<List<LockFailureListener>> listeners) {
 		this.handler = handler;
 		this.listeners = listeners;
