@@ -1,7 +1,6 @@
 package io.distributedlock;
 
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
@@ -75,17 +74,11 @@ public final class LockSpec {
 	 */
 	public static final int MAX_PERMITS = 1_000_000;
 
-	/**
-	 * Separates the name from the key in a whole key. A name has no colon, so the first
-	 * separator ends it.
-	 */
-	private static final String SEPARATOR = "::";
-
 	private final String key;
 
-	private final Options options;
+	private final SpecOptions options;
 
-	private LockSpec(String key, Options options) {
+	private LockSpec(String key, SpecOptions options) {
 		this.key = key;
 		this.options = options;
 	}
@@ -106,36 +99,14 @@ public final class LockSpec {
 	 * @since 0.1.0
 	 */
 	public static LockSpec of(@Nullable String lock) {
-		String text = checkKey(lock);
-		if (isName(text, text.length())) {
-			return new LockSpec(text, Options.named(text));
+		String text = KeySyntax.checkKey(lock);
+		if (KeySyntax.isName(text, text.length())) {
+			return new LockSpec(text, SpecOptions.named(text));
 		}
-		int end = endOfName(text);
-		Options options = (end > 0) ? Options.named(text.substring(0, end)) : new Options();
+		int end = KeySyntax.endOfName(text);
+		SpecOptions options = (end > 0) ? SpecOptions.named(text.substring(0, end)) : new SpecOptions();
 		options.takesWholeKeys = true;
 		return new LockSpec(text, options).withKey(text);
-	}
-
-	/**
-	 * Return where the name in a whole key ends, or -1 if the text is not a whole key.
-	 */
-	private static int endOfName(String text) {
-		int end = text.indexOf(SEPARATOR);
-		return (end <= 0 || isName(text, end)) ? end : -1;
-	}
-
-	/**
-	 * Return whether a text begins with a name of the given length. A regular expression
-	 * would allocate for every lock.
-	 */
-	private static boolean isName(String text, int length) {
-		for (int i = 0; i < length; i++) {
-			char each = text.charAt(i);
-			if (each > 'z' || !(Character.isLetterOrDigit(each) || each == '.' || each == '_' || each == '-')) {
-				return false;
-			}
-		}
-		return length > 0;
 	}
 
 	/**
@@ -168,8 +139,8 @@ public final class LockSpec {
 		if (key.length == 0) {
 			return of(name);
 		}
-		Options options = Options.named(checkName(checkKey(name)));
-		LockSpec spec = new LockSpec(options.prefix + checkKey(KeyParts.join(name, key)), options);
+		SpecOptions options = SpecOptions.named(checkName(KeySyntax.checkKey(name)));
+		LockSpec spec = new LockSpec(options.prefix + KeySyntax.checkKey(KeyParts.join(name, key)), options);
 		@Nullable Object[] contents = KeyParts.unboxAll(name, key);
 		return (contents != key) ? KeySpellings.respell(spec, of(name, contents).key) : spec;
 	}
@@ -193,7 +164,7 @@ public final class LockSpec {
 	 * @throws InvalidLockKeyException if the key is null, blank or too long
 	 */
 	public static LockSpec ofKey(@Nullable String key) {
-		return new LockSpec(SEPARATOR + checkKey(key), Options.DEFAULT);
+		return new LockSpec(KeySyntax.SEPARATOR + KeySyntax.checkKey(key), SpecOptions.DEFAULT);
 	}
 
 	/**
@@ -205,7 +176,7 @@ public final class LockSpec {
 	 * @since 0.1.0
 	 */
 	public static LockSpec ofKey(@Nullable Object key) {
-		return new LockSpec(SEPARATOR, Options.DEFAULT).withKey(key);
+		return new LockSpec(KeySyntax.SEPARATOR, SpecOptions.DEFAULT).withKey(key);
 	}
 
 	/**
@@ -233,12 +204,12 @@ public final class LockSpec {
 			// They belong to the previous key
 			return withSpellings(this.key, null).withKey(key);
 		}
-		String text = checkKey(key);
-		int end = this.options.takesWholeKeys ? endOfName(text) : -1;
+		String text = KeySyntax.checkKey(key);
+		int end = this.options.takesWholeKeys ? KeySyntax.endOfName(text) : -1;
 		if (end < 0) {
 			return new LockSpec(this.options.prefix + text, this.options);
 		}
-		checkKey(text.substring(end + SEPARATOR.length()));
+		KeySyntax.checkKey(text.substring(end + KeySyntax.SEPARATOR.length()));
 		return new LockSpec(text, this.options);
 	}
 
@@ -359,18 +330,6 @@ public final class LockSpec {
 		return this.options.waitCheck;
 	}
 
-	private static String checkKey(@Nullable String key) {
-		if (key == null || key.isBlank()) {
-			throw new InvalidLockKeyException("Lock key must not be %s. Pass a key that identifies the protected data."
-				.formatted((key != null) ? "blank" : "null"));
-		}
-		if (key.length() > MAX_KEY_LENGTH) {
-			throw new InvalidLockKeyException("Lock key starting with '%s' has %d characters. At most %d are allowed. "
-				.formatted(key.substring(0, 32), key.length(), MAX_KEY_LENGTH) + "Use a shorter key, such as a hash.");
-		}
-		return key;
-	}
-
 	/**
 	 * Escape a part of a key, so that it is clear where it ends.
 	 * @param part the part
@@ -391,7 +350,7 @@ public final class LockSpec {
 	 * @throws InvalidLockKeyException if it has characters that are not allowed
 	 */
 	public static String checkName(@Nullable String name) {
-		if (name == null || !isName(name, name.length())) {
+		if (name == null || !KeySyntax.isName(name, name.length())) {
 			throw new InvalidLockKeyException(("'%s' is not a valid lock name. A name is written in code and has only "
 					+ "letters a-z and A-Z, digits, '.', '_' and '-'. Pass a value as the key: LockSpec.of(name, key).")
 				.formatted(name));
@@ -581,8 +540,8 @@ public final class LockSpec {
 		return with((options) -> options.fenced = fenced);
 	}
 
-	private LockSpec with(Consumer<Options> change) {
-		Options changed = this.options.clone();
+	private LockSpec with(Consumer<SpecOptions> change) {
+		SpecOptions changed = this.options.clone();
 		change.accept(changed);
 		changed.check();
 		return new LockSpec(this.key, changed);
@@ -798,115 +757,6 @@ public final class LockSpec {
 	@Override
 	public String toString() {
 		return LockException.printable("LockSpec[key=%s, %s]".formatted(this.key, this.options));
-	}
-
-	/**
-	 * All settings except the key, shared by all calls of a method. Immutable as soon as
-	 * a specification has them.
-	 */
-	private static final class Options implements Cloneable {
-
-		private static final Options DEFAULT = new Options();
-
-		private String name = "default";
-
-		/**
-		 * The part of a whole key before the key.
-		 */
-		private String prefix = SEPARATOR;
-
-		private @Nullable Duration ttl;
-
-		private @Nullable Duration waitTime;
-
-		private @Nullable Integer maxWaiters;
-
-		private @Nullable Boolean renew;
-
-		private @Nullable Duration maxHold;
-
-		private @Nullable Duration minHold;
-
-		private boolean fair;
-
-		private int permits = 1;
-
-		private boolean reentrant = true;
-
-		private OnLost onLost = OnLost.NOTIFY;
-
-		private boolean releaseAtStop;
-
-		private boolean fenced;
-
-		private boolean takesWholeKeys;
-
-		/**
-		 * No setting, and so no part of the equality.
-		 */
-		private @Nullable KeySpellings spellings;
-
-		private @Nullable String method;
-
-		private boolean optional;
-
-		private boolean mark;
-
-		private @Nullable Supplier<CompletionStage<?>> waitCheck;
-
-		private static Options named(String name) {
-			Options options = new Options();
-			options.name = name;
-			options.prefix = name + SEPARATOR;
-			return options;
-		}
-
-		@Override
-		protected Options clone() {
-			try {
-				return (Options) super.clone();
-			}
-			catch (CloneNotSupportedException ex) {
-				throw new IllegalStateException(ex);
-			}
-		}
-
-		private void check() {
-			if (this.minHold != null && this.maxHold != null && this.minHold.compareTo(this.maxHold) > 0) {
-				throw new IllegalArgumentException("'minHold' must not be longer than 'maxHold' (%s) but is %s"
-					.formatted(this.maxHold, this.minHold));
-			}
-		}
-
-		/**
-		 * Return the values in the order of {@link #toString()}. The last two are not
-		 * printed.
-		 */
-		private List<@Nullable Object> values() {
-			return Arrays.asList(this.name, this.ttl, this.waitTime, this.renew, this.maxHold, this.minHold, this.fair,
-					this.reentrant, this.onLost, this.permits, this.maxWaiters, this.releaseAtStop, this.fenced,
-					this.prefix, this.takesWholeKeys);
-		}
-
-		@Override
-		public boolean equals(@Nullable Object other) {
-			return other instanceof Options that && values().equals(that.values());
-		}
-
-		@Override
-		public int hashCode() {
-			return values().hashCode();
-		}
-
-		@Override
-		public String toString() {
-			return "name=%s, ttl=%s, waitTime=%s, renew=%s, maxHold=%s, minHold=%s, fair=%s, reentrant=%s, onLost=%s, "
-				.formatted(values().toArray())
-					+ ((this.permits == Integer.MAX_VALUE) ? "shared" : "permits=" + this.permits)
-					+ ((this.maxWaiters != null) ? ", maxWaiters=" + this.maxWaiters : "")
-					+ (this.releaseAtStop ? ", releaseAtStop" : "") + (this.fenced ? ", fenced" : "");
-		}
-
 	}
 
 }
