@@ -31,23 +31,6 @@ final class Frame {
 
 	private static final Pattern COROUTINE_VARIABLE = Pattern.compile("[A-Z]\\$\\d+");
 
-	/**
-	 * How many slots each instruction takes from the stack, by its opcode, 50 to a line.
-	 * A dash stands for an instruction that is treated apart or does not occur.
-	 */
-	private static final String POPS = "00---------00000-----00000--------------------2222"
-			+ "222212121--------------------3434333312-------2424"
-			+ "24242424242424241212232323242424-11122211122211142"
-			+ "244111111222222220----121210----------11111111--11";
-
-	/**
-	 * How many slots each instruction leaves on the stack, by its opcode.
-	 */
-	private static final String PUSHES = "01---------11122-----12121--------------------1212"
-			+ "111100000--------------------0000000000-------1212"
-			+ "12121212121212121212121212121212-21211212212111111"
-			+ "111000000000000000----000000----------11101100--00";
-
 	private final List<Value> locals;
 
 	private final List<Value> stack;
@@ -120,12 +103,13 @@ final class Frame {
 		switch (opcode) {
 			case Opcodes.LDC -> constant(operand);
 			case Opcodes.ILOAD, Opcodes.LLOAD, Opcodes.FLOAD, Opcodes.DLOAD, Opcodes.ALOAD ->
-				push(this.locals.get((int) operand), pushes(opcode));
+				push(this.locals.get((int) operand), StackEffect.of(opcode).pushes());
 			case Opcodes.ISTORE, Opcodes.LSTORE, Opcodes.FSTORE, Opcodes.DSTORE, Opcodes.ASTORE ->
-				this.locals.set((int) operand, pop(pops(opcode)));
+				this.locals.set((int) operand, pop(StackEffect.of(opcode).pops()));
 			case Opcodes.IINC -> this.locals.set((int) operand, Values.UNKNOWN);
-			case Opcodes.IALOAD, Opcodes.LALOAD, Opcodes.AALOAD -> push(pop(2).element(), pushes(opcode));
-			case Opcodes.CHECKCAST, Opcodes.I2L -> push(pop(1), pushes(opcode));
+			case Opcodes.IALOAD, Opcodes.LALOAD, Opcodes.AALOAD ->
+				push(pop(2).element(), StackEffect.of(opcode).pushes());
+			case Opcodes.CHECKCAST, Opcodes.I2L -> push(pop(1), StackEffect.of(opcode).pushes());
 			case Opcodes.DUP, Opcodes.DUP_X1, Opcodes.DUP_X2 -> duplicate(1, opcode - Opcodes.DUP);
 			case Opcodes.DUP2, Opcodes.DUP2_X1, Opcodes.DUP2_X2 -> duplicate(2, opcode - Opcodes.DUP2);
 			case Opcodes.SWAP -> Collections.swap(this.stack, this.stack.size() - 1, this.stack.size() - 2);
@@ -141,8 +125,8 @@ final class Frame {
 				invoke(instruction, (Member) operand, calls);
 			case Opcodes.INVOKEDYNAMIC -> link(instruction, (Dynamic) operand, calls);
 			default -> {
-				pop(pops(opcode));
-				push(Values.UNKNOWN, pushes(opcode));
+				pop(StackEffect.of(opcode).pops());
+				push(Values.UNKNOWN, StackEffect.of(opcode).pushes());
 			}
 		}
 	}
@@ -249,14 +233,6 @@ final class Frame {
 			types.add(0, Type.getObjectType("java/lang/Object"));
 		}
 		return types;
-	}
-
-	private static int pops(int opcode) {
-		return POPS.charAt(opcode) - '0';
-	}
-
-	private static int pushes(int opcode) {
-		return PUSHES.charAt(opcode) - '0';
 	}
 
 	private void duplicate(int size, int below) {
