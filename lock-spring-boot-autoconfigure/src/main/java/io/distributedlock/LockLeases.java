@@ -16,6 +16,8 @@ import java.util.stream.Collectors;
 import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.util.Assert;
+
 /**
  * The leases of locks that are held together: all of them or none.
  * <p>
@@ -53,9 +55,7 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 	 * @return the leases
 	 */
 	public static LockLeases of(List<LockLease> leases) {
-		if (leases.isEmpty()) {
-			throw new IllegalArgumentException("'leases' must not be empty");
-		}
+		Assert.isTrue(!leases.isEmpty(), "'leases' must not be empty");
 		return new LockLeases(List.copyOf(leases));
 	}
 
@@ -136,26 +136,21 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 
 	/**
 	 * Begin to end all leases, the last one first, even if one of them fails. The store
-	 * gets all commands before the first answer is awaited, so many leases take hardly
+	 * gets all commands before the first reply is awaited, so many leases take hardly
 	 * longer than one.
 	 */
 	private static List<CompletionStage<ReleaseOutcome>> endAll(List<LockLease> leases,
 			Function<LockLease, CompletionStage<ReleaseOutcome>> end) {
 		List<CompletionStage<ReleaseOutcome>> ends = new ArrayList<>(leases.size());
 		for (int i = leases.size() - 1; i >= 0; i--) {
-			ends.add(end(leases.get(i), end));
+			try {
+				ends.add(end.apply(leases.get(i)));
+			}
+			catch (Throwable ex) {
+				ends.add(CompletableFuture.failedStage(ex));
+			}
 		}
 		return ends;
-	}
-
-	private static CompletionStage<ReleaseOutcome> end(LockLease lease,
-			Function<LockLease, CompletionStage<ReleaseOutcome>> end) {
-		try {
-			return end.apply(lease);
-		}
-		catch (Throwable ex) {
-			return CompletableFuture.failedStage(ex);
-		}
 	}
 
 	/**

@@ -17,8 +17,13 @@ import org.springframework.util.StringValueResolver;
 
 /**
  * Reads the attributes of an annotation: resolves placeholders and converts texts.
+ *
+ * @param location the location of the annotation
+ * @param valueResolver resolves placeholders
+ * @param warnings reports what is doubtful
+ * @param note is added to each problem, with a space before it, or is empty
  */
-final class AttributeReader {
+record AttributeReader(String location, StringValueResolver valueResolver, LockWarnings warnings, String note) {
 
 	/**
 	 * A SpEL variable in a template, outside quotes. Templates are evaluated once,
@@ -27,31 +32,6 @@ final class AttributeReader {
 	private static final Pattern VARIABLE = Pattern
 		.compile("#\\{(?:[^'\"#}]|'[^']*'|\"[^\"]*\")*+(#(?!this\\b|root\\b)\\w+)");
 
-	private final String location;
-
-	private final StringValueResolver valueResolver;
-
-	private final LockWarnings warnings;
-
-	private final String note;
-
-	/**
-	 * Create a reader.
-	 * @param location the location of the annotation
-	 * @param valueResolver resolves placeholders
-	 * @param warnings reports what is doubtful
-	 */
-	AttributeReader(String location, StringValueResolver valueResolver, LockWarnings warnings) {
-		this(location, valueResolver, warnings, "");
-	}
-
-	private AttributeReader(String location, StringValueResolver valueResolver, LockWarnings warnings, String note) {
-		this.location = location;
-		this.valueResolver = valueResolver;
-		this.warnings = warnings;
-		this.note = note;
-	}
-
 	/**
 	 * Create a reader that adds a note to each problem it reports.
 	 * @param note a sentence, with a space before it
@@ -59,10 +39,6 @@ final class AttributeReader {
 	 */
 	AttributeReader withNote(String note) {
 		return new AttributeReader(this.location, this.valueResolver, this.warnings, note);
-	}
-
-	String location() {
-		return this.location;
 	}
 
 	/**

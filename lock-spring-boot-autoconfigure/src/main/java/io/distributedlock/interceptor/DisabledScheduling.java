@@ -1,12 +1,10 @@
 package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
-import java.util.Collection;
 import java.util.List;
 import java.util.stream.Stream;
 
 import io.distributedlock.interceptor.call.LockedMethod;
-import io.distributedlock.interceptor.selfcall.LockedBean;
 import io.distributedlock.job.Job;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -32,9 +30,9 @@ final class DisabledScheduling {
 	 * Log the warning if it applies.
 	 * @param types the types of all beans, as a job may have no schedule of its own
 	 */
-	static void report(ListableBeanFactory beanFactory, Collection<LockedBean> beans, Stream<Class<?>> types) {
+	static void report(ListableBeanFactory beanFactory, List<DeclaredLock> locks, Stream<Class<?>> types) {
 		if (beanFactory.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, true, false).length > 0
-				|| beans.stream().noneMatch(DisabledScheduling::hasJob)) {
+				|| locks.stream().noneMatch((lock) -> lock.definition().job() != null)) {
 			return;
 		}
 		List<String> methods = types.flatMap(DisabledScheduling::scheduledMethods)
@@ -50,15 +48,6 @@ final class DisabledScheduling {
 							(methods.size() > MAX_LISTED) ? " and %d more".formatted(methods.size() - MAX_LISTED)
 									: ""));
 		}
-	}
-
-	private static boolean hasJob(LockedBean bean) {
-		for (Method method : TargetMethod.methodsOf(bean.type())) {
-			if (bean.locks().apply(method).stream().anyMatch((lock) -> lock.job() != null)) {
-				return true;
-			}
-		}
-		return false;
 	}
 
 	private static Stream<Method> scheduledMethods(Class<?> type) {

@@ -4,6 +4,7 @@ import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 
 import io.distributedlock.DistributedLock;
@@ -150,7 +151,7 @@ final class LockAnnotationParser {
 		String location = (source instanceof Method annotated) ? LockedMethod.describe(annotated)
 				: "%s (for its method %s)".formatted((source instanceof Class<?> type) ? type.getName() : source,
 						LockedMethod.describe(method.method()));
-		return new AttributeReader(location, this.valueResolver, this.keys.warnings());
+		return new AttributeReader(location, this.valueResolver, this.keys.warnings(), "");
 	}
 
 	private LockDefinition parse(MergedAnnotation<DistributedLock> merged, TargetMethod method) {
@@ -167,8 +168,9 @@ final class LockAnnotationParser {
 		LockSpec named = (explicitName != null) ? LockSpec.of(explicitName) : LockSpec.ofKey(name).withName(name);
 		Job job = job(merged, method, reader);
 		LockSpec spec = spec(named, annotation, override, reader);
-		OnContention onContention = LockOverride.choose(override.onContention(), annotation.onContention());
-		OnStoreFailure onStoreFailure = LockOverride.choose(override.onStoreFailure(), annotation.onStoreFailure());
+		OnContention onContention = Objects.requireNonNullElse(override.onContention(), annotation.onContention());
+		OnStoreFailure onStoreFailure = Objects.requireNonNullElse(override.onStoreFailure(),
+				annotation.onStoreFailure());
 		if (spec.isFenced()) {
 			checkFenced(spec, result, reader);
 		}
@@ -206,7 +208,7 @@ final class LockAnnotationParser {
 		}
 		OnceFor onceFor = onceFor(annotation, override, spec, method, reader);
 		if (onceFor != null && key != null && !override.isDisabled()) {
-			key.checkForOnce(false);
+			key.checkForOnce();
 		}
 		return new LockDefinition(reader.location(), spec.forMethod(LockedMethod.describe(method.method())), key, job,
 				!override.isDisabled(), onContention, fallback, onStoreFailure, onceFor);
@@ -214,7 +216,7 @@ final class LockAnnotationParser {
 
 	private @Nullable OnceFor onceFor(DistributedLock annotation, LockOverride override, LockSpec spec,
 			TargetMethod method, AttributeReader reader) {
-		Duration time = LockOverride.chooseIfAny(override.onceFor(),
+		Duration time = LockOverride.choose(override.onceFor(),
 				reader.duration("onceFor", annotation.onceFor(), LockSpec::checkOnceFor));
 		if (time == null || time.isZero()) {
 			return null;
@@ -264,13 +266,13 @@ final class LockAnnotationParser {
 	}
 
 	private LockSpec spec(LockSpec named, DistributedLock annotation, LockOverride override, AttributeReader reader) {
-		Duration ttl = LockOverride.chooseIfAny(override.ttl(),
+		Duration ttl = LockOverride.choose(override.ttl(),
 				reader.duration("ttl", annotation.ttl(), LockSpec::checkTtl));
-		Duration waitTime = LockOverride.chooseIfAny(override.waitTime(),
+		Duration waitTime = LockOverride.choose(override.waitTime(),
 				reader.duration("waitTime", annotation.waitTime(), LockSpec::checkWaitTime));
-		Duration maxHold = LockOverride.chooseIfAny(override.maxHold(),
+		Duration maxHold = LockOverride.choose(override.maxHold(),
 				reader.duration("maxHold", annotation.maxHold(), LockSpec::checkMaxHold));
-		Duration minHold = LockOverride.chooseIfAny(override.minHold(),
+		Duration minHold = LockOverride.choose(override.minHold(),
 				annotation.minHold().equals(DistributedLock.BY_SCHEDULE) ? null
 						: reader.duration("minHold", annotation.minHold(), LockSpec::checkMinHold));
 		if (maxHold != null && minHold != null && minHold.compareTo(maxHold) > 0) {
@@ -282,14 +284,14 @@ final class LockAnnotationParser {
 		checkMaxTtl("minHold", minHold, null, reader);
 		return withHolders(named, annotation, reader).withTtl(ttl)
 			.withWaitTime(waitTime)
-			.withMaxWaiters(LockOverride.chooseIfAny(override.maxWaiters(), reader.maxWaiters(annotation.maxWaiters())))
-			.withRenew(LockOverride.chooseIfAny(override.renew(), reader.choice("renew", annotation.renew())))
+			.withMaxWaiters(LockOverride.choose(override.maxWaiters(), reader.maxWaiters(annotation.maxWaiters())))
+			.withRenew(LockOverride.choose(override.renew(), reader.choice("renew", annotation.renew())))
 			.withMaxHold(maxHold)
 			.withMinHold(minHold)
-			.withFair(LockOverride.choose(override.fair(), annotation.fair()))
+			.withFair(Objects.requireNonNullElse(override.fair(), annotation.fair()))
 			.withReentrant(annotation.reentrant())
 			.withFenced(annotation.fenced())
-			.withOnLost(LockOverride.choose(override.onLost(), annotation.onLost()));
+			.withOnLost(Objects.requireNonNullElse(override.onLost(), annotation.onLost()));
 	}
 
 	private LockSpec withHolders(LockSpec spec, DistributedLock annotation, AttributeReader reader) {

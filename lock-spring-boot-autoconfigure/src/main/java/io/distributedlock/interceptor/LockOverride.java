@@ -98,24 +98,13 @@ public record LockOverride(@Nullable Boolean enabled, @Nullable Duration ttl, @N
 	}
 
 	/**
-	 * Choose the value of an attribute.
-	 * @param <T> its type
-	 * @param override the value of the configuration, or null
-	 * @param attribute the value of the annotation
-	 * @return the first one that is not null
-	 */
-	static <T> T choose(@Nullable T override, T attribute) {
-		return (override != null) ? override : attribute;
-	}
-
-	/**
 	 * Choose the value of an attribute that may have none.
 	 * @param <T> its type
 	 * @param override the value of the configuration, or null
 	 * @param attribute the value of the annotation, or null
 	 * @return the first one that is not null, or null
 	 */
-	static <T> @Nullable T chooseIfAny(@Nullable T override, @Nullable T attribute) {
+	static <T> @Nullable T choose(@Nullable T override, @Nullable T attribute) {
 		return (override != null) ? override : attribute;
 	}
 

@@ -2,6 +2,7 @@ package io.distributedlock.interceptor;
 
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -72,7 +73,8 @@ final class LockOverrideRegistry {
 	int permits(String lockName, int annotated) {
 		String name = nameOf(lockName);
 		this.withPermits.add(name);
-		int permits = LockOverride.choose(this.byName.getOrDefault(name, LockOverride.NONE).permits(), annotated);
+		int permits = Objects.requireNonNullElse(this.byName.getOrDefault(name, LockOverride.NONE).permits(),
+				annotated);
 		int first = this.firstPermits.computeIfAbsent(lockName, (key) -> permits);
 		if (first != permits && this.warnings.isFirst(lockName)) {
 			logger

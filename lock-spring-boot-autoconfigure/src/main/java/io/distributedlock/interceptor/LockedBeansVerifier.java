@@ -106,18 +106,19 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 			}
 		}
 		QuartzJobs.classes(this.beanFactory).forEach((type) -> hasLocks(type, advisor.methods()));
-		problems.addAll(LockedListeners.checkFences(beans.values(), this::takesLocksInCode,
+		List<DeclaredLock> locks = DeclaredLock.allOf(beans.values());
+		problems.addAll(LockedListeners.checkFences(locks, this::takesLocksInCode,
 				this.beanFactory.getBeanProvider(IndependentMethods.class)::getIfUnique));
 		if (!problems.isEmpty()) {
 			advisor.methods().refuse(problems);
 		}
 		report(advisor.overrides());
 		SelfCalls.report(beans.values());
-		LockedListeners.reportSkips(beans.values());
-		UnnamedLocks.report(beans.values());
-		UnfencedWriters.report(beans.values());
-		OnceOverloads.report(beans.values());
-		DisabledScheduling.report(this.beanFactory, beans.values(), Stream.of(this.beanFactory.getBeanDefinitionNames())
+		LockedListeners.reportSkips(locks);
+		UnnamedLocks.report(locks);
+		UnfencedWriters.report(locks);
+		OnceOverloads.report(locks);
+		DisabledScheduling.report(this.beanFactory, locks, Stream.of(this.beanFactory.getBeanDefinitionNames())
 			.flatMap((name) -> Stream.ofNullable(typeOf(name))));
 	}
 

@@ -2,14 +2,12 @@ package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -19,7 +17,6 @@ import io.distributedlock.OnContention;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
-import io.distributedlock.interceptor.selfcall.LockedBean;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -60,14 +57,15 @@ final class LockedListeners {
 	/**
 	 * Warn of message listeners that skip.
 	 */
-	static void reportSkips(Collection<LockedBean> beans) {
+	static void reportSkips(List<DeclaredLock> locks) {
 		Set<Method> skipping = new LinkedHashSet<>();
-		forEachLock(beans, (target, lock) -> {
+		for (DeclaredLock each : locks) {
+			LockDefinition lock = each.definition();
 			if ((lock.onContention() == OnContention.SKIP || lock.onStoreFailure() == OnStoreFailure.SKIP)
-					&& receivesMessages(target)) {
-				skipping.add(target.method());
+					&& receivesMessages(each.target())) {
+				skipping.add(each.target().method());
 			}
-		});
+		}
 		skipping.forEach((method) -> logger
 			.warn(("%s is a message listener whose lock has SKIP. A skipped message is acknowledged and never "
 					+ "processed, for example if it is delivered again while a dead consumer still has the lock. "
@@ -95,22 +93,23 @@ final class LockedListeners {
 	 * @param independent supplies the knowledge of transactions, or null
 	 * @return the listeners that can never run
 	 */
-	static List<InvalidLockDefinitionException> checkFences(Collection<LockedBean> beans,
-			BooleanSupplier takesLocksInCode, Supplier<@Nullable IndependentMethods> independent) {
+	static List<InvalidLockDefinitionException> checkFences(List<DeclaredLock> locks, BooleanSupplier takesLocksInCode,
+			Supplier<@Nullable IndependentMethods> independent) {
 		Map<Method, String> refused = new LinkedHashMap<>();
 		Set<String> namesOfOthers = new HashSet<>();
-		forEachLock(beans, (target, lock) -> {
+		for (DeclaredLock each : locks) {
+			LockDefinition lock = each.definition();
 			if (lock.spec().isFenced()) {
 				// The default name is that of the method, but such locks share their keys
-				String name = lock.spec().key().startsWith("::") ? "" : lock.spec().name();
-				if (runsInCompletedTransaction(target, independent)) {
-					refused.put(target.method(), name);
+				String name = lock.isUnnamed() ? "" : lock.spec().name();
+				if (runsInCompletedTransaction(each.target(), independent)) {
+					refused.put(each.target().method(), name);
 				}
 				else {
 					namesOfOthers.add(name);
 				}
 			}
-		});
+		}
 		List<InvalidLockDefinitionException> problems = new ArrayList<>();
 		refused.forEach((method, name) -> {
 			if (namesOfOthers.contains(name) || takesLocksInCode.getAsBoolean()) {
@@ -139,14 +138,6 @@ final class LockedListeners {
 
 	private static MergedAnnotations annotationsOf(TargetMethod target) {
 		return MergedAnnotations.from(target.method(), SearchStrategy.TYPE_HIERARCHY);
-	}
-
-	private static void forEachLock(Collection<LockedBean> beans, BiConsumer<TargetMethod, LockDefinition> action) {
-		for (LockedBean bean : beans) {
-			for (Method method : TargetMethod.methodsOf(bean.type())) {
-				bean.locks().apply(method).forEach((lock) -> action.accept(TargetMethod.of(method, bean.type()), lock));
-			}
-		}
 	}
 
 }

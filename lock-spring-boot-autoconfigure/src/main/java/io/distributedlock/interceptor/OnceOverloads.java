@@ -11,7 +11,6 @@ import java.util.TreeSet;
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.key.LockKeyExpression;
-import io.distributedlock.interceptor.selfcall.LockedBean;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
@@ -26,19 +25,14 @@ final class OnceOverloads {
 	private OnceOverloads() {
 	}
 
-	static void report(Collection<LockedBean> beans) {
+	static void report(List<DeclaredLock> locks) {
 		Map<List<Object>, Set<String>> methodsByMark = new LinkedHashMap<>();
-		for (LockedBean bean : beans) {
-			for (Method invoked : TargetMethod.methodsOf(bean.type())) {
-				for (LockDefinition lock : bean.locks().apply(invoked)) {
-					Method method = TargetMethod.of(invoked, bean.type()).method();
-					for (String key : (lock.onceFor() != null) ? keyPatterns(lock, method) : List.<String>of()) {
-						methodsByMark
-							.computeIfAbsent(List.of(bean.type(), method.getName(), lock.spec().key(), key),
-									(mark) -> new TreeSet<>())
-							.add(LockedMethod.describe(method));
-					}
-				}
+		for (DeclaredLock each : locks) {
+			LockDefinition lock = each.definition();
+			Method method = each.target().method();
+			for (String key : (lock.onceFor() != null) ? keyPatterns(lock, method) : List.<String>of()) {
+				List<Object> mark = List.of(each.target().userClass(), method.getName(), lock.spec().key(), key);
+				methodsByMark.computeIfAbsent(mark, (same) -> new TreeSet<>()).add(LockedMethod.describe(method));
 			}
 		}
 		methodsByMark.values()

@@ -1,7 +1,7 @@
 package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
-import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -11,7 +11,6 @@ import java.util.stream.Stream;
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.key.LockKeyExpression;
-import io.distributedlock.interceptor.selfcall.LockedBean;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
@@ -33,19 +32,16 @@ final class UnfencedWriters {
 	private UnfencedWriters() {
 	}
 
-	static void report(Collection<LockedBean> beans) {
+	static void report(List<DeclaredLock> locks) {
 		Map<String, Set<String>> fenced = new TreeMap<>();
 		Map<String, Set<String>> unfenced = new TreeMap<>();
-		for (LockedBean bean : beans) {
-			for (Method invoked : TargetMethod.methodsOf(bean.type())) {
-				for (LockDefinition lock : bean.locks().apply(invoked)) {
-					Method method = TargetMethod.of(invoked, bean.type()).method();
-					if (lock.enabled() && lock.spec().permits() == 1 && !isReadOnly(method)) {
-						Map<String, Set<String>> writers = lock.spec().isFenced() ? fenced : unfenced;
-						names(lock, method).forEach((name) -> writers.computeIfAbsent(name, (key) -> new TreeSet<>())
-							.add(LockedMethod.describe(method)));
-					}
-				}
+		for (DeclaredLock each : locks) {
+			LockDefinition lock = each.definition();
+			Method method = each.target().method();
+			if (lock.enabled() && lock.spec().permits() == 1 && !isReadOnly(method)) {
+				Map<String, Set<String>> writers = lock.spec().isFenced() ? fenced : unfenced;
+				names(lock, method).forEach((name) -> writers.computeIfAbsent(name, (key) -> new TreeSet<>())
+					.add(LockedMethod.describe(method)));
 			}
 		}
 		unfenced.keySet().retainAll(fenced.keySet());
@@ -61,7 +57,7 @@ final class UnfencedWriters {
 	 */
 	private static Stream<String> names(LockDefinition lock, Method method) {
 		LockKeyExpression key = lock.key();
-		if (key != null && lock.spec().key().startsWith("::")) {
+		if (key != null && lock.isUnnamed()) {
 			return key.shape().fixedTexts(method).keySet().stream().map("with the key %s"::formatted);
 		}
 		return Stream.of("'" + lock.spec().name() + "'");

@@ -9,10 +9,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
-import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.key.LockKeyExpression;
-import io.distributedlock.interceptor.selfcall.LockedBean;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
@@ -35,10 +33,10 @@ final class UnnamedLocks {
 	private UnnamedLocks() {
 	}
 
-	static void report(Collection<LockedBean> beans) {
+	static void report(List<DeclaredLock> locks) {
 		try {
 			if (logger.isWarnEnabled()) {
-				compare(beans);
+				compare(locks);
 			}
 		}
 		catch (RuntimeException | LinkageError ex) {
@@ -46,23 +44,18 @@ final class UnnamedLocks {
 		}
 	}
 
-	private static void compare(Collection<LockedBean> beans) {
+	private static void compare(List<DeclaredLock> locks) {
 		// By the fixed text of a key, then by class, then by expression
 		Map<String, Map<Class<?>, Map<String, Method>>> groups = new TreeMap<>();
-		for (LockedBean bean : beans) {
-			for (Method method : TargetMethod.methodsOf(bean.type())) {
-				for (LockDefinition lock : bean.locks().apply(method)) {
-					LockKeyExpression key = lock.key();
-					if (key != null && lock.spec().key().startsWith("::")) {
-						Method target = TargetMethod.of(method, bean.type()).method();
-						key.shape()
-							.fixedTexts(target)
-							.forEach((expression, fixed) -> groups
-								.computeIfAbsent(fixed, (text) -> new LinkedHashMap<>())
-								.computeIfAbsent(bean.type(), (type) -> new TreeMap<>())
-								.merge(expression, target, UnnamedLocks::first));
-					}
-				}
+		for (DeclaredLock lock : locks) {
+			LockKeyExpression key = lock.definition().key();
+			if (key != null && lock.definition().isUnnamed()) {
+				Method method = lock.target().method();
+				key.shape()
+					.fixedTexts(method)
+					.forEach((expression, fixed) -> groups.computeIfAbsent(fixed, (text) -> new LinkedHashMap<>())
+						.computeIfAbsent(lock.target().userClass(), (type) -> new TreeMap<>())
+						.merge(expression, method, UnnamedLocks::first));
 			}
 		}
 		groups.keySet().removeIf(NAMELESS.asMatchPredicate().negate());

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * A call of a scheduled job.
  *
  * @param call the call, with the locks to acquire
- * @param run its steps, or null if there is no record and a shortest hold stands in for
+ * @param run its steps, or null if there is no record and a {@code minHold} stands in for
  * it
  */
 record JobCall(LockedCall call, @Nullable JobRun run) {

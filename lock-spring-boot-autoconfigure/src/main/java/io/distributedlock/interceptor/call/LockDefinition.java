@@ -47,17 +47,9 @@ public record LockDefinition(String location, LockSpec spec, @Nullable LockKeyEx
 		}
 		List<LockSpec> specs = this.key.evaluate(invocation, this.spec, this.job != null);
 		if (this.onceFor != null && specs.size() > 1) {
-			this.key.checkForOnce(true);
+			this.key.warnOfListForOnce();
 		}
 		return specs;
-	}
-
-	/**
-	 * Return whether all calls use the specification as it is.
-	 * @return false if the key changes it
-	 */
-	boolean isConstant() {
-		return this.key == null;
 	}
 
 	/**
@@ -75,6 +67,15 @@ public record LockDefinition(String location, LockSpec spec, @Nullable LockKeyEx
 	 */
 	public boolean mayNeedSeveralLocks() {
 		return this.key != null && this.key.isForSeveral();
+	}
+
+	/**
+	 * Return whether the annotation has no name, so that its keys are those of all such
+	 * locks.
+	 * @return whether the whole key begins with the separator
+	 */
+	public boolean isUnnamed() {
+		return this.spec.key().startsWith("::");
 	}
 
 	@Override

@@ -68,7 +68,7 @@ public final class LockedMethod {
 		this.job = definitions.stream().anyMatch((definition) -> definition.job() != null);
 		this.once = definitions.stream().anyMatch((definition) -> definition.onceFor() != null);
 		this.problem = problem;
-		this.constantCall = (definitions.size() == 1 && definitions.get(0).isConstant())
+		this.constantCall = (definitions.size() == 1 && definitions.get(0).key() == null)
 				? new LockedCall(this, List.of(definitions.get(0).spec()), definitions) : null;
 	}
 
@@ -85,8 +85,8 @@ public final class LockedMethod {
 		return this.definitions;
 	}
 
-	@Nullable LeaseParameter leaseParameter() {
-		return this.leaseParameter;
+	boolean takesLeases() {
+		return this.leaseParameter != null;
 	}
 
 	public LockedResult result() {

@@ -55,8 +55,7 @@ final class PublisherExecution {
 	}
 
 	Object run(MethodInvocation invocation, LockedCall call) {
-		LockedResult result = call.method().result();
-		ReactiveAdapter adapter = result.adapter();
+		ReactiveAdapter adapter = call.method().result().adapter();
 		Publisher<?> publisher = call.method().isJob() ? job(invocation, call) : locked(invocation, call);
 		return (adapter != null) ? adapter.fromPublisher(publisher) : publisher;
 	}
@@ -67,12 +66,11 @@ final class PublisherExecution {
 			Flux<Object> runs = Flux.deferContextual((context) -> once(invocation, call, context));
 			return result.many() ? runs : runs.singleOrEmpty();
 		}
-		return result.many() ? many(invocation, call, result.adapter()) : one(invocation, call, result.adapter());
+		return result.many() ? many(invocation, call) : one(invocation, call);
 	}
 
 	private Flux<Object> once(MethodInvocation invocation, LockedCall call, ContextView context) {
 		OnceCall once = new OnceCall(this.marks, call.marks());
-		ReactiveAdapter adapter = call.method().result().adapter();
 		Function<LockException, Publisher<Object>> refuse = (reason) -> refuse(reason, invocation, call);
 		// A scope would keep the lock of a duplicate until its end
 		boolean peekFirst = call.mustPeekFirst() || SubscriptionLocks.areIn(context)
@@ -89,7 +87,7 @@ final class PublisherExecution {
 				if (this.scopes != null) {
 					this.scopes.watchCommits(invocation, context, locks.innerScopes(), once);
 				}
-				Publisher<Object> result = body(locks, invocation, call, adapter);
+				Publisher<Object> result = body(locks, invocation, call);
 				return call.method().result().many() ? result : Mono.fromDirect(result);
 			});
 			return after(() -> once.check(locks.leases()),
@@ -108,7 +106,7 @@ final class PublisherExecution {
 	private Publisher<Object> refuse(LockException reason, MethodInvocation invocation, LockedCall call) {
 		try {
 			return publisher(this.failures.handle(reason, ((ProxyMethodInvocation) invocation).invocableClone(), call),
-					call.method().result().adapter());
+					call);
 		}
 		catch (Throwable ex) {
 			return Mono.error(ex);
@@ -128,14 +126,13 @@ final class PublisherExecution {
 	}
 
 	private Flux<Object> recorded(MethodInvocation invocation, LockedCall call, JobRun run, ContextView context) {
-		ReactiveAdapter adapter = call.method().result().adapter();
 		Function<LockException, Publisher<Object>> skip = (reason) -> skipJob(reason, invocation, call, run);
 		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, call, context)), (locks) -> {
 			LockException reason = locks.reason();
 			if (reason != null) {
 				return skip.apply(reason);
 			}
-			Flux<Object> body = Flux.defer(() -> body(locks, invocation, call, adapter));
+			Flux<Object> body = Flux.defer(() -> body(locks, invocation, call));
 			return after(() -> run.claim(locks.leases()),
 					(call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo),
 					(refusal) -> release(locks).thenMany(Flux.defer(() -> skip.apply(refusal))));
@@ -170,16 +167,16 @@ final class PublisherExecution {
 		return Mono.defer(() -> Mono.fromFuture(step.get(), true)).publishOn(Schedulers.boundedElastic());
 	}
 
-	private Mono<Object> one(MethodInvocation invocation, LockedCall call, @Nullable ReactiveAdapter adapter) {
+	private Mono<Object> one(MethodInvocation invocation, LockedCall call) {
 		return Mono.deferContextual((context) -> Mono.usingWhen(acquire(invocation, call, context), (locks) -> {
-			Mono<Object> body = Mono.fromDirect(body(locks, invocation, call, adapter));
+			Mono<Object> body = Mono.fromDirect(body(locks, invocation, call));
 			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
 		}, PublisherExecution::release, (locks, failure) -> release(locks), PublisherExecution::release));
 	}
 
-	private Flux<Object> many(MethodInvocation invocation, LockedCall call, @Nullable ReactiveAdapter adapter) {
+	private Flux<Object> many(MethodInvocation invocation, LockedCall call) {
 		return Flux.deferContextual((context) -> Flux.usingWhen(acquire(invocation, call, context), (locks) -> {
-			Flux<Object> body = Flux.from(body(locks, invocation, call, adapter));
+			Flux<Object> body = Flux.from(body(locks, invocation, call));
 			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
 		}, PublisherExecution::release, (locks, failure) -> release(locks), PublisherExecution::release));
 	}
@@ -195,14 +192,13 @@ final class PublisherExecution {
 		return Mono.fromCompletionStage(locks.release());
 	}
 
-	private Publisher<Object> body(SubscriptionLocks locks, MethodInvocation invocation, LockedCall call,
-			@Nullable ReactiveAdapter adapter) {
+	private Publisher<Object> body(SubscriptionLocks locks, MethodInvocation invocation, LockedCall call) {
 		MethodInvocation own = (invocation instanceof ProxyMethodInvocation proxied) ? proxied.invocableClone()
 				: invocation;
 		try {
 			LockException reason = locks.reason();
 			return publisher((reason != null) ? this.failures.handle(reason, own, call) : proceed(locks, own, call),
-					adapter);
+					call);
 		}
 		catch (Throwable ex) {
 			return Mono.error(ex);
@@ -215,14 +211,15 @@ final class PublisherExecution {
 	 */
 	private static @Nullable Object proceed(SubscriptionLocks locks, MethodInvocation invocation, LockedCall call)
 			throws Throwable {
-		if (call.method().leaseParameter() != null) {
+		if (call.method().takesLeases()) {
 			call.method().passLeases(invocation, locks.leases());
 		}
 		return ExposeInvocationInterceptor.INSTANCE.invoke(invocation);
 	}
 
 	@SuppressWarnings("unchecked")
-	private static Publisher<Object> publisher(@Nullable Object result, @Nullable ReactiveAdapter adapter) {
+	private static Publisher<Object> publisher(@Nullable Object result, LockedCall call) {
+		ReactiveAdapter adapter = call.method().result().adapter();
 		if (adapter != null) {
 			return adapter.toPublisher(result);
 		}

@@ -67,8 +67,8 @@ final class ReactiveHold {
 	private final long enteredAt = System.nanoTime();
 
 	/**
-	 * Whether the shortest hold of an earlier subscription keeps the next one out of this
-	 * scope's lease.
+	 * Whether the {@code minHold} of an earlier subscription keeps the next one out of
+	 * this scope's lease.
 	 */
 	private boolean resting;
 
@@ -329,7 +329,7 @@ final class ReactiveHold {
 	}
 
 	/**
-	 * Apply the shortest hold to the later subscriptions of a scope, as the store does
+	 * Apply the {@code minHold} to the later subscriptions of a scope, as the store does
 	 * without one.
 	 */
 	private void keepMinHold(LockLease lease) {

@@ -118,7 +118,7 @@ public final class KeyLayout {
 	 * Return whether a node joins values. SpEL adds numbers, but in a key they must be
 	 * joined, too: otherwise 1 and 4 would have the key of 2 and 3.
 	 */
-	private static boolean isConcatenation(SpelNode node) {
+	static boolean isConcatenation(SpelNode node) {
 		return node instanceof OpPlus && node.getChildCount() == 2;
 	}
 

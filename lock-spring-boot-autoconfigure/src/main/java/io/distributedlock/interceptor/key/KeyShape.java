@@ -16,7 +16,6 @@ import org.springframework.core.DefaultParameterNameDiscoverer;
 import org.springframework.expression.spel.SpelNode;
 import org.springframework.expression.spel.ast.InlineList;
 import org.springframework.expression.spel.ast.Literal;
-import org.springframework.expression.spel.ast.OpPlus;
 import org.springframework.util.StringUtils;
 
 /**
@@ -88,7 +87,7 @@ public final class KeyShape {
 	}
 
 	private static String fixedText(SpelNode node, Method method) {
-		if (isConcatenation(node)) {
+		if (KeyLayout.isConcatenation(node)) {
 			return fixedText(node.getChild(0), method) + fixedText(node.getChild(1), method);
 		}
 		if (node instanceof Literal literal) {
@@ -101,12 +100,8 @@ public final class KeyShape {
 		return (text.contains("#") || text.contains("@") || text.contains("root.target")) ? "?" : text;
 	}
 
-	private static boolean isConcatenation(SpelNode node) {
-		return node instanceof OpPlus && node.getChildCount() == 2;
-	}
-
 	private static String text(SpelNode node, Method method, UnaryOperator<String> variables) {
-		if (isConcatenation(node)) {
+		if (KeyLayout.isConcatenation(node)) {
 			return text(node.getChild(0), method, variables) + " + " + text(node.getChild(1), method, variables);
 		}
 		return TOKEN.matcher(node.toStringAST())

@@ -149,8 +149,7 @@ public final class LockKeyExpression {
 			List<String> keys = evaluation.keys(value);
 			List<LockSpec> specs;
 			if (this.holdFormerKeys && evaluation.spellingsDiffer()) {
-				// Methods may transform a joined text, so only the expression can spell
-				// it
+				// Only the expression knows how its methods change a joined text
 				KeyEvaluation former = evaluation(Spelling.FIRST);
 				specs = withSpellings(spec, keys, former.keys(partsDiffer ? valueOf(invocation, former) : value));
 			}
@@ -267,19 +266,27 @@ public final class LockKeyExpression {
 	}
 
 	/**
-	 * Warn once if the key is a list, because {@code onceFor} then refuses more calls
-	 * than its users expect.
-	 * @param several whether a call has had several keys. Otherwise, the types decide
+	 * Warn once if the types show that the key is a list.
+	 * @see #warnOfListForOnce()
 	 */
-	public void checkForOnce(boolean several) {
-		if (several || this.collection || isForSeveral()) {
-			this.settings.warnings()
-				.add(this.description, "it is a list, so onceFor refuses a whole call if any one of its keys has had a "
-						+ "success, and the work for the other keys is not done. For a batch, call a method with "
-						+ "onceFor in another bean for each element. For a combination, join its parts, as in "
-						+ "#a + ':' + #b. To keep these locks, move onceFor to a second @DistributedLock whose key "
-						+ "identifies the request.");
+	public void checkForOnce() {
+		if (this.collection || isForSeveral()) {
+			warnOfListForOnce();
 		}
+	}
+
+	/**
+	 * Warn once that the key is a list, because {@code onceFor} then refuses more calls
+	 * than its users expect.
+	 */
+	public void warnOfListForOnce() {
+		this.settings.warnings()
+			.add(this.description,
+					"it is a list, so onceFor refuses a whole call if any one of its keys has had a "
+							+ "success, and the work for the other keys is not done. For a batch, call a method with "
+							+ "onceFor in another bean for each element. For a combination, join its parts, as in "
+							+ "#a + ':' + #b. To keep these locks, move onceFor to a second @DistributedLock whose key "
+							+ "identifies the request.");
 	}
 
 	/**

@@ -114,7 +114,7 @@ record HeldLocks(Map<String, Integer> annotated, Map<Safeguard, Set<String>> saf
 	}
 
 	private static String nameOf(LockDefinition lock) {
-		return lock.spec().key().startsWith("::") ? "" : lock.spec().name();
+		return lock.isUnnamed() ? "" : lock.spec().name();
 	}
 
 }
