@@ -56,7 +56,7 @@ public interface LockLease extends AutoCloseable {
 	 * <p>
 	 * Does not ask the store, unless this machine was suspended since the store last
 	 * confirmed the lease. In this case, a thread that must not block gets {@code false}
-	 * until the store has answered.
+	 * until the store has replied.
 	 * @return whether the lock is held
 	 */
 	boolean isHeld();
@@ -69,7 +69,7 @@ public interface LockLease extends AutoCloseable {
 
 	/**
 	 * Register a callback for the loss of the lease during this entry. It runs at the
-	 * latest when the validity is over, without waiting for an answer of the store.
+	 * latest when the validity is over, without waiting for a reply from the store.
 	 * <p>
 	 * Callbacks run on a thread of the library, and their exceptions are logged. Each
 	 * callback runs at most once, and none begins after the lock was released. If the
@@ -83,9 +83,9 @@ public interface LockLease extends AutoCloseable {
 	 * least the given time from now. Never shortens it.
 	 * @param ttl how long the lease must last, at least 100 ms
 	 * @return whether the lease lasts that long now; {@code false} if it is lost, or if
-	 * its {@link LockSpec#maxHold() longest time} ends earlier
-	 * @throws LockStoreUnavailableException if the store gave no answer; the lease is
-	 * then unchanged
+	 * its {@link LockSpec#maxHold() maxHold} ends earlier
+	 * @throws LockStoreUnavailableException if the store gave no reply; the lease is then
+	 * unchanged
 	 * @throws LockStoreException if the store refused the command
 	 */
 	boolean extend(Duration ttl);
@@ -93,7 +93,7 @@ public interface LockLease extends AutoCloseable {
 	/**
 	 * Let the store keep the lock for the given time from now if it is released earlier.
 	 * Replaces the time of an earlier call, but not the {@link LockSpec#minHold()
-	 * shortest time} with which the lock was acquired.
+	 * minHold} with which the lock was acquired.
 	 * @param time the time, zero for none. If this instance dies, the lock is kept for
 	 * the rest of the lease
 	 * @see ReleaseOutcome#KEPT
@@ -135,9 +135,9 @@ public interface LockLease extends AutoCloseable {
 	 * has up to {@link LockToken#MAX_LABEL_LENGTH} characters, and must not be blank
 	 * @return the token
 	 * @throws IllegalStateException if the lock is shared, has permits, is fenced, was
-	 * entered again, is kept by the transaction from an earlier call, has a shortest hold
-	 * that is not over or a longest hold that ends earlier, or is held by a token. The
-	 * lease is unchanged
+	 * entered again, is kept by the transaction from an earlier call, has a
+	 * {@code minHold} that is not over or a {@code maxHold} that ends earlier, or is held
+	 * by a token. The lease is unchanged
 	 * @throws LockLostException if the lease is lost or released
 	 * @throws LockStoreException if the store has refused or failed. The lease is lost,
 	 * unless nothing was sent

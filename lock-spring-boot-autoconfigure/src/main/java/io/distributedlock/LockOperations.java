@@ -41,7 +41,7 @@ public interface LockOperations {
 	 * @throws LockNotAcquiredException if another caller held the lock until the wait
 	 * time was over
 	 * @throws LockDeadlockException if this thread has to give way in a deadlock
-	 * @throws LockStoreUnavailableException if the store gave no answer in that time
+	 * @throws LockStoreUnavailableException if the store gave no reply in that time
 	 * @throws LockStoreException if the store refused the command
 	 * @throws LockInterruptedException if the thread was interrupted; its interrupt flag
 	 * is set
@@ -59,7 +59,7 @@ public interface LockOperations {
 	 * it gets the {@link LockDeadlockException}.
 	 * @param spec the lock and its settings
 	 * @return the lease, to be closed by the caller, or empty
-	 * @throws LockStoreUnavailableException if the store gave no answer in that time
+	 * @throws LockStoreUnavailableException if the store gave no reply in that time
 	 * @throws LockStoreException if the store refused the command
 	 * @throws LockInterruptedException if the thread was interrupted; its interrupt flag
 	 * is set
@@ -98,7 +98,7 @@ public interface LockOperations {
 	 * @return the leases, to be closed by the caller
 	 * @throws LockNotAcquiredException if another caller held one of the locks until its
 	 * wait time was over
-	 * @throws LockStoreUnavailableException if the store gave no answer in that time
+	 * @throws LockStoreUnavailableException if the store gave no reply in that time
 	 * @throws LockStoreException if the store refused the command
 	 * @throws LockInterruptedException if the thread was interrupted; its interrupt flag
 	 * is set
@@ -117,7 +117,7 @@ public interface LockOperations {
 	 * another caller held one of them until its wait time was over.
 	 * @param specs the locks and their settings, at least one
 	 * @return the leases, to be closed by the caller, or empty
-	 * @throws LockStoreUnavailableException if the store gave no answer in that time
+	 * @throws LockStoreUnavailableException if the store gave no reply in that time
 	 * @throws LockStoreException if the store refused the command
 	 * @throws LockInterruptedException if the thread was interrupted; its interrupt flag
 	 * is set
@@ -158,7 +158,7 @@ public interface LockOperations {
 	 * @return whether the caller may pass
 	 * @throws IllegalArgumentException if the period is out of range, or the lock is
 	 * {@link LockMode#SHARED shared}
-	 * @throws LockStoreException if the store refused the command or gave no answer
+	 * @throws LockStoreException if the store refused the command or gave no reply
 	 * @throws LockInterruptedException if the thread was interrupted; its interrupt flag
 	 * is set, and the period may have begun
 	 * @throws IllegalStateException if Project Reactor marks this thread as non-blocking
@@ -270,7 +270,7 @@ public interface LockOperations {
 	 * @throws E if the action throws it
 	 * @throws LockNotAcquiredException if another caller held the lock until the wait
 	 * time was over
-	 * @throws LockStoreUnavailableException if the store gave no answer in that time
+	 * @throws LockStoreUnavailableException if the store gave no reply in that time
 	 * @throws LockStoreException if the store refused the command
 	 * @throws LockInterruptedException if the thread was interrupted while it waited; its
 	 * interrupt flag is set
@@ -293,7 +293,7 @@ public interface LockOperations {
 	 * @param <T> the type of the result
 	 * @param <E> the type of exception the action may throw
 	 * @param spec the lock that the token must hold, and the settings of the lease. Its
-	 * wait time and shortest hold have no effect
+	 * wait time and {@code minHold} have no effect
 	 * @param token the token
 	 * @param action the work under the lock
 	 * @return the result of the action
@@ -315,7 +315,7 @@ public interface LockOperations {
 	 * time, and never takes the lock again.
 	 * @param spec the lock that the token must hold
 	 * @param token the token, which stays the same
-	 * @param ttl the time, from 100 ms to the longest hold of the lock
+	 * @param ttl the time, from 100 ms to the {@code maxHold} of the lock
 	 * @throws InvalidLockTokenException if the token does not hold this lock
 	 * @throws LockNotAcquiredException if another call uses the token for the whole wait
 	 * time of the lock

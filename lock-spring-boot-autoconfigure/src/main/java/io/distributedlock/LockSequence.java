@@ -125,8 +125,7 @@ final class LockSequence {
 	private void discardStale() {
 		Set<String> stale = new HashSet<>();
 		this.held.forEach((index, lease) -> {
-			// A separate former key supplies the fencing token, so it must be granted
-			// last
+			// A separate former key must be granted last, for its fencing token
 			KeySpellings spellings = this.specs.get(index).spellings();
 			if ((lease instanceof ThreadBoundLease bound && !bound.isFresh())
 					|| (spellings != null && stale.contains(spellings.current()))) {

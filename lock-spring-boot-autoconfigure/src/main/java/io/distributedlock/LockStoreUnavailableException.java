@@ -3,7 +3,7 @@ package io.distributedlock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The store gave no usable answer in time: it is down, unreachable, overloaded or failing
+ * The store gave no usable reply in time: it is down, unreachable, overloaded or failing
  * over. It is unknown whether the lock is free. A later attempt may succeed.
  *
  * @since 0.1.0

@@ -21,7 +21,7 @@ public enum ReleaseOutcome {
 
 	/**
 	 * The store keeps the lock without a holder, until its {@link LockSpec#minHold()
-	 * shortest time} and that of {@link LockLease#keepFor} are over.
+	 * minHold} and that of {@link LockLease#keepFor} are over.
 	 */
 	KEPT,
 
@@ -32,7 +32,7 @@ public enum ReleaseOutcome {
 
 	/**
 	 * The store has not confirmed the release yet. The release is repeated in the
-	 * background until the store answers.
+	 * background until the store replies.
 	 */
 	UNCONFIRMED
 

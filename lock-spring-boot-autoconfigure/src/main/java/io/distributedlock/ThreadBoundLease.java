@@ -73,7 +73,7 @@ public abstract class ThreadBoundLease implements LockLease {
 
 	/**
 	 * Release this entry, which was not used, without blocking. An unused lock need not
-	 * be kept for its {@link LockSpec#minHold() shortest time}. By default, this is a
+	 * be kept for its {@link LockSpec#minHold() minHold}. By default, this is a
 	 * {@link #releaseAsync() release}.
 	 * @return a stage with the outcome, like that of {@link #releaseAsync()}
 	 */

@@ -33,7 +33,7 @@ final class Throttle {
 			.withTtl(ttl)
 			.withRenew(false)
 			.withWaitTime(Duration.ZERO);
-		// The release only ends the lease in this JVM: the shortest hold keeps the lock
+		// The release only ends the lease in this JVM: minHold keeps the lock
 		return operations.tryAcquireAsync(kept)
 			.thenCompose((lease) -> lease.map((granted) -> granted.releaseAsync().thenApply((outcome) -> true))
 				.orElseGet(() -> CompletableFuture.completedStage(false)));

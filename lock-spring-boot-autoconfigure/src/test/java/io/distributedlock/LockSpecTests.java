@@ -94,7 +94,7 @@ class LockSpecTests {
 	}
 
 	@Test
-	void onlyTheShortestHoldMayBeZero() {
+	void onlyMinHoldMayBeZero() {
 		assertThat(full().withMinHold(Duration.ZERO).minHold()).isNull();
 		assertThatIllegalArgumentException().isThrownBy(() -> this.spec.withMaxHold(Duration.ZERO));
 	}
@@ -207,7 +207,7 @@ class LockSpecTests {
 	}
 
 	@Test
-	void shortestHoldMustNotBeLongerThanTheLongest() {
+	void minHoldMustNotBeLongerThanMaxHold() {
 		LockSpec equal = this.spec.withMinHold(TIME).withMaxHold(TIME);
 		assertThatIllegalArgumentException().isThrownBy(() -> equal.withMinHold(TIME.plusMillis(1)))
 			.withMessage("'minHold' must not be longer than 'maxHold' (PT7S) but is PT7.001S");

@@ -13,8 +13,9 @@ import io.distributedlock.store.JobRecordStore.Snapshot;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the calls of one {@link Firing} have done and seen, by the key of the job. This is
- * known even if the store has lost its records, so a {@link Retry} repeats no run.
+ * Remembers, for each key of a job, which runs one {@link Firing} has begun and which it
+ * has left to other instances. A {@link Retry} executes the whole task again, and uses
+ * this history to skip the keys that have run, even if the store has lost their records.
  */
 final class AttemptHistory {
 

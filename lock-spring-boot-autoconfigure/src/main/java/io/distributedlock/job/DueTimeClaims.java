@@ -18,7 +18,9 @@ import io.distributedlock.job.Firing.Task;
 import org.springframework.util.StringUtils;
 
 /**
- * Decides whether a firing runs, by the due times that a record has as claimed.
+ * Reads and changes the due times that a {@link JobRecord} lists as claimed. The
+ * scheduler of every instance fires for each due time, but only the firing that claims it
+ * first runs the job.
  *
  * @param job the job
  * @param record its record, which a claim changes

@@ -8,8 +8,9 @@ import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cause of a call of a job: one execution of a scheduler's task, or a call by hand.
- * All calls of that execution share it, including the attempts of a {@code @Retryable}.
+ * One execution of a scheduled task, or one call of a job by hand. It tells a
+ * {@link JobRun} which due time to claim. All calls of jobs within that execution share
+ * it, including the attempts of a {@code @Retryable}.
  *
  * @since 0.1.0
  * @hidden

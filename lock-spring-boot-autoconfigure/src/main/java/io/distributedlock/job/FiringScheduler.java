@@ -33,8 +33,9 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 
 /**
- * Stands between a registrar and its scheduler, and tells {@link TaskRegistry} of each
- * task and its schedule.
+ * Decorates the {@link TaskScheduler} of Spring's {@code ScheduledTaskRegistrar}, and
+ * adds each task with its schedule to the {@link TaskRegistry}. That is how the library
+ * learns due times, which Spring does not pass to a task.
  */
 final class FiringScheduler implements TaskScheduler {
 

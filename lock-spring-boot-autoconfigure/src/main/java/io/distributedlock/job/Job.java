@@ -197,7 +197,7 @@ public final class Job {
 	 * Let a lock stand in for the record, where there can be none.
 	 * @param spec the lock
 	 * @param firing the cause of the call
-	 * @return the lock with a shortest hold, unless the next run follows too soon
+	 * @return the lock with a {@code minHold}, unless the next run follows too soon
 	 */
 	public LockSpec withHold(LockSpec spec, Firing firing) {
 		Duration hold = limit(hold(firing), spec);

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 final class JobRecord {
 
 	/**
-	 * The owner token of the last run.
+	 * The owner ID of the last run.
 	 */
 	static final String OWNER = "owner";
 

@@ -32,18 +32,18 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One attempt to run a job. The lock says "running now". The record says which due times
- * are claimed, and how the last run ended. The caller takes these steps, none of which
- * blocks:
+ * One attempt to run a job. The lock of the job only shows that a run is in progress. Its
+ * {@link JobRecord} in the store shows which due times are claimed, and how the last run
+ * ended. The interceptor takes these steps, none of which blocks:
  * <ol>
  * <li>{@link #prepare}, then acquire the lock;
  * <li>{@link #claim} the due time, then run the method;
  * <li>{@link #finish}, then release the lock;
  * <li>{@link #released}.
  * </ol>
- * Older instances read no record and skip a run only if the lock is busy. For them, the
- * store keeps the lock for a while after a run. The record marks such a lock as idle, and
- * the next run removes it.
+ * Instances with an older version of the library read no record, and skip a run only if
+ * the lock is busy. For them, the store keeps the lock for a while after a run. The
+ * record marks such a lock as idle, and the next run removes it.
  *
  * @since 0.1.0
  * @hidden
@@ -95,7 +95,7 @@ public final class JobRun {
 		this.jobs = jobs;
 		this.store = store;
 		this.job = job;
-		// A fair lease is not passed on, so each run has its own owner token
+		// A fair lease is not passed on, so each run has its own owner ID
 		this.spec = (needsPlainHold(job, spec) ? job.withHold(spec, firing) : spec).withFair(true);
 		this.firing = firing;
 		this.onStoreFailure = onStoreFailure;
@@ -405,7 +405,7 @@ public final class JobRun {
 	}
 
 	/**
-	 * Write the end of a run when the store answers again. The caller does not wait for
+	 * Write the end of a run when the store replies again. The caller does not wait for
 	 * that, as it may be the only thread of the scheduler.
 	 * @param deadline when to give up, by the monotonic clock
 	 * @param failure why the last write has failed, or null if the lock was not held

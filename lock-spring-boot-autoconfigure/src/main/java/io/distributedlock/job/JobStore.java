@@ -22,8 +22,9 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 
 /**
- * The store as one job uses it. Every stage ends within a time limit, and fails only with
- * a {@link LockStoreException} that names the job.
+ * Sends the requests for the lock and the record of one job to the store. Every future
+ * that it returns ends within a time limit, and fails only with a
+ * {@link LockStoreException} that names the job.
  *
  * @param locks the store of the locks
  * @param records its records

@@ -45,8 +45,9 @@ import org.springframework.scheduling.config.TaskSchedulerRouter;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * The scheduled jobs of an application context. The advisor needs this bean, so it must
- * not be advised itself.
+ * Registers the {@link Job jobs} of an application context, creates a {@link JobRun} for
+ * each of their calls, and reads their state for the endpoint and the gauges. The advisor
+ * needs this bean, so it must not be advised itself.
  *
  * @since 0.1.0
  * @hidden

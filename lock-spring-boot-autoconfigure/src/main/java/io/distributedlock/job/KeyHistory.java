@@ -12,9 +12,9 @@ import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.store.JobRecordStore.Snapshot;
 
 /**
- * What this instance knows of one key of a job: the tasks that run it, and the last runs
- * that it has made or seen. The latter stand in for a record that the store has lost.
- * Times are milliseconds since 1970, and 0 if there is none.
+ * Remembers, for one key of a job, which tasks of this instance call it and when it last
+ * ran. The endpoint and the gauges use this to tell whether a run is overdue, even if the
+ * store has lost the record. Times are milliseconds since 1970, and 0 if there is none.
  */
 final class KeyHistory {
 
@@ -136,8 +136,7 @@ final class KeyHistory {
 			this.settled = dueTimes.settled(this.settled);
 			this.success = record.number(JobRecord.SUCCESS).orElse(this.success);
 			this.failing = record.isFailing(snapshot.holder()) || (this.failing && !record.has(JobRecord.SUCCESS));
-			// Without a record, a lock that was busy for a while is the only trace of a
-			// run
+			// Without a record, a busy lock is the only trace of a run
 			boolean lost = !record.has(JobRecord.START) && snapshot.holder() == null;
 			progress = new Progress(dueTimes, Math.max(this.settled, lost ? this.busy : 0), outcome.equals("running"));
 			excused = !progress.running() && this.missed <= progress.settled();

@@ -18,7 +18,8 @@ import io.distributedlock.store.JobRecordStore.Snapshot;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A job as the endpoint and the gauges show it: one name with its keys.
+ * A job that is registered in {@link Jobs}, with a {@link KeyHistory} for each of its
+ * keys. It reads the state of those keys for the endpoint and the gauges.
  */
 final class KnownJob {
 

@@ -11,9 +11,10 @@ import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.config.TaskExecutionOutcome.Status;
 
 /**
- * A task of the registrar, with the executions that its scheduler has planned. This class
- * stands for a one-time task, which has no due time that instances share. Its subclasses
- * stand for tasks that repeat.
+ * A task that Spring has passed to its scheduler. It creates the {@link Firing} of each
+ * execution, and tells when the next one is due. This class itself stands for a one-time
+ * task, which has no due time that instances share. {@link PeriodicTask} and
+ * {@link TriggeredTask} stand for tasks that repeat.
  */
 class PlannedTask {
 

@@ -3,8 +3,8 @@ package io.distributedlock.job;
 import io.distributedlock.job.Firing.Task;
 
 /**
- * How far the runs of a job have come on all instances. Times are milliseconds since
- * 1970, and 0 if there is none.
+ * The state of a job on all instances, from which a {@link PlannedTask} works out when a
+ * run is due or missing. Times are milliseconds since 1970, and 0 if there is none.
  *
  * @param dueTimes the job's record, with the time of the store
  * @param settled no run is missing up to this time

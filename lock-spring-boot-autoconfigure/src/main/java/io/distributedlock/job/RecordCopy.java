@@ -7,8 +7,9 @@ import java.util.concurrent.CompletableFuture;
 import io.distributedlock.store.JobRecordStore.Snapshot;
 
 /**
- * What a run has written to the record of its job. The store may have missed that write
- * in an outage, or lost it in a restart.
+ * A copy of what a run has written to its {@link JobRecord}. It is kept so that the
+ * record can be written again if the store has missed the write in an outage, or lost it
+ * in a restart.
  *
  * @param store the store of the job
  * @param owner the owner ID of the run

@@ -20,9 +20,10 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tries a due time again that a firing could not claim because the store failed.
+ * Runs a job late if a {@link Firing} could not claim its due time because the store
+ * failed.
  * <p>
- * The records are read in the background until the store answers, so no thread of the
+ * The records are read in the background until the store replies, so no thread of the
  * scheduler waits. If the due time is still unclaimed, the scheduler executes the whole
  * task again. Calling only the job's method would lose what the task sets up for it, such
  * as the current tenant, and would leave out the rest of a loop.
@@ -66,7 +67,7 @@ final class Retry {
 	 * threw before it ran a job. Only they are a reason for another execution. The other
 	 * open keys are watched for the sake of the warning.
 	 */
-	private final Set<String> fresh = new HashSet<>();
+	private final Set<String> refusedKeys = new HashSet<>();
 
 	private Firing firing;
 
@@ -101,7 +102,7 @@ final class Retry {
 	synchronized void add(JobRun run) {
 		if (this.open.size() < AttemptHistory.LIMIT || this.open.containsKey(run.key())) {
 			this.open.put(run.key(), run);
-			this.fresh.add(run.key());
+			this.refusedKeys.add(run.key());
 		}
 		if (!this.checkPlanned) {
 			checkLater();
@@ -121,7 +122,7 @@ final class Retry {
 	 * @return whether any key was left out
 	 */
 	boolean stopNow() {
-		return !stop().openRuns().isEmpty() && givesUp(false);
+		return !stop().openRuns().isEmpty() && giveUpIfNecessary(false);
 	}
 
 	private boolean isStopped() {
@@ -144,12 +145,12 @@ final class Retry {
 		if (!this.repeating) {
 			updateGracePeriod(executing);
 		}
-		List<JobRun> runs = givesUp(executing) ? List.of() : openRuns();
+		List<JobRun> runs = giveUpIfNecessary(executing) ? List.of() : openRuns();
 		if (executing || runs.isEmpty()) {
 			checkLater();
 			return;
 		}
-		// No thread waits for the store until it has answered once
+		// No thread waits for the store until it has replied once
 		runs.get(0).chance().thenAcceptAsync((chance) -> {
 			if (chance != Chance.STORE_FAILS && needsRepetition(runs)) {
 				repeat();
@@ -176,16 +177,16 @@ final class Retry {
 
 	private synchronized List<JobRun> openRuns() {
 		this.open.keySet().removeIf(this.attempts::isClaimed);
-		this.fresh.retainAll(this.open.keySet());
+		this.refusedKeys.retainAll(this.open.keySet());
 		return List.copyOf(this.open.values());
 	}
 
-	private synchronized Set<String> freshKeys() {
-		return Set.copyOf(this.fresh);
+	private synchronized Set<String> copyOfRefusedKeys() {
+		return Set.copyOf(this.refusedKeys);
 	}
 
 	private boolean needsRepetition(List<JobRun> runs) {
-		Set<String> refused = freshKeys();
+		Set<String> refused = copyOfRefusedKeys();
 		if (!refused.isEmpty()) {
 			if (!this.attempts.restoreOwnRecords()) {
 				return false;
@@ -226,12 +227,12 @@ final class Retry {
 		long runs = this.attempts.runs();
 		Set<String> refused;
 		synchronized (this) {
-			refused = freshKeys();
-			this.fresh.clear();
+			refused = copyOfRefusedKeys();
+			this.refusedKeys.clear();
 		}
 		try {
 			// The scheduler may have been busy meanwhile
-			if (!givesUp(false)) {
+			if (!giveUpIfNecessary(false)) {
 				this.task.execute(next);
 			}
 		}
@@ -239,7 +240,7 @@ final class Retry {
 			// The same outage may have hit the task's own code, such as its query
 			if (this.attempts.runs() == runs) {
 				synchronized (this) {
-					this.fresh.addAll(refused);
+					this.refusedKeys.addAll(refused);
 				}
 			}
 			throw ex;
@@ -255,7 +256,7 @@ final class Retry {
 	 * @param executing whether the task may still add keys, which the warning should
 	 * count
 	 */
-	private boolean givesUp(boolean executing) {
+	private boolean giveUpIfNecessary(boolean executing) {
 		List<JobRun> runs = openRuns();
 		if (runs.isEmpty()) {
 			return true;

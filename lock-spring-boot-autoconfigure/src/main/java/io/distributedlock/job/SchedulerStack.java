@@ -17,10 +17,13 @@ import org.springframework.scheduling.support.DelegatingErrorHandlingRunnable;
 import org.springframework.scheduling.support.ScheduledMethodRunnable;
 
 /**
- * What the stack of a thread says about the scheduled task that it executes. The tasks of
- * the application are not wrapped, so nothing else connects a thread with its task.
+ * Finds out from the stack of the current thread which scheduled task it executes. Most
+ * tasks that only call a job reach the scheduler unwrapped, so nothing else connects a
+ * thread with its task.
+ *
+ * @param frames the frames, the innermost first
  */
-final class SchedulerStack {
+record SchedulerStack(List<StackFrame> frames) {
 
 	// The class of a lambda is hidden
 	private static final StackWalker WALKER = StackWalker
@@ -38,15 +41,6 @@ final class SchedulerStack {
 	private static final String TIMER = "java.util.concurrent.ScheduledThreadPoolExecutor$ScheduledFutureTask";
 
 	private static final String FUTURE = "java.util.concurrent.FutureTask";
-
-	/**
-	 * The frames, the innermost first.
-	 */
-	private final List<StackFrame> frames;
-
-	private SchedulerStack(List<StackFrame> frames) {
-		this.frames = frames;
-	}
 
 	static SchedulerStack current() {
 		return new SchedulerStack(WALKER.walk(Stream::toList));

@@ -16,7 +16,8 @@ import org.springframework.scheduling.support.ScheduledMethodRunnable;
 import org.springframework.util.ClassUtils;
 
 /**
- * The code that a scheduled task runs.
+ * The application's code inside a scheduled task, without the wrappers that Spring puts
+ * around it. It gives the task a name, and recognizes the task on a stack.
  *
  * @param task the task as the registrar passes it to the scheduler
  * @param content the {@code Runnable} of the application, or that of Spring for a

@@ -13,8 +13,9 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports the due times that a stop leaves unfinished. It does so on the thread that
- * closes the application context, because the JVM may end right afterwards.
+ * Warns if the application stops while a task still has keys of a job to run, such as the
+ * remaining tenants of a loop. It does so on the thread that closes the application
+ * context, because the JVM may end right afterwards.
  */
 final class UnfinishedTasks {
 
@@ -27,13 +28,13 @@ final class UnfinishedTasks {
 
 	private static final long POLL_MILLIS = 10;
 
-	private final Map<PlannedTask, Call> lastCalls = new ConcurrentHashMap<>();
+	private final Map<PlannedTask, LastCall> lastCalls = new ConcurrentHashMap<>();
 
 	void called(PlannedTask task, JobRun run) {
 		if (!this.lastCalls.containsKey(task)) {
 			this.lastCalls.keySet().removeIf((other) -> other.isRetired() && !other.code().isStarted());
 		}
-		this.lastCalls.put(task, new Call(run, task.code(), task.code().lastStart()));
+		this.lastCalls.put(task, new LastCall(run, task.code(), task.code().lastStart()));
 	}
 
 	/**
@@ -42,7 +43,7 @@ final class UnfinishedTasks {
 	void report() {
 		long start = System.nanoTime();
 		try {
-			while (this.lastCalls.values().stream().anyMatch(Call::isInLoop)
+			while (this.lastCalls.values().stream().anyMatch(LastCall::isInLoop)
 					&& System.nanoTime() - start < LONGEST_WAIT) {
 				TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
 			}
@@ -50,7 +51,7 @@ final class UnfinishedTasks {
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 		}
-		for (Call call : this.lastCalls.values()) {
+		for (LastCall call : this.lastCalls.values()) {
 			Firing firing = call.run().firing();
 			Retry retry = firing.attempts().retry();
 			if ((retry == null || !retry.stopNow()) && call.isInLoop()) {
@@ -63,13 +64,13 @@ final class UnfinishedTasks {
 	}
 
 	/**
-	 * A call of a job.
+	 * The last call of a job that a task has made.
 	 *
 	 * @param run its attempt to run the job
 	 * @param code the code of its task
 	 * @param executionStart when the execution that made the call has begun
 	 */
-	private record Call(JobRun run, TaskCode code, @Nullable Instant executionStart) {
+	private record LastCall(JobRun run, TaskCode code, @Nullable Instant executionStart) {
 
 		/**
 		 * Return whether the execution is still in progress, and may have further keys.

@@ -8,9 +8,10 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
- * Decides what a call counts as if a scheduler may have made it, but its due time is
- * unknown. A call is skipped only if a scheduler has certainly made it. In doubt, it runs
- * with a warning.
+ * Decides whether a call of a job counts as scheduled or as made by hand if its due time
+ * is unknown, as with a scheduler that the {@link FiringScheduler} does not decorate. A
+ * call can be skipped only if a scheduler has certainly made it. In doubt, it runs with a
+ * warning.
  */
 final class UnknownSchedules {
 

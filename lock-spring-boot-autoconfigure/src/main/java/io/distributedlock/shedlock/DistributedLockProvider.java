@@ -93,7 +93,7 @@ public final class DistributedLockProvider implements ExtensibleLockProvider {
 	}
 
 	/**
-	 * Return what to lock. Each spec has a longest hold of its own, as the default for
+	 * Return what to lock. Each spec has a {@code maxHold} of its own, as the default for
 	 * all locks may be shorter than {@code lockAtMostFor}.
 	 */
 	private LockSpec spec(LockConfiguration configuration) {

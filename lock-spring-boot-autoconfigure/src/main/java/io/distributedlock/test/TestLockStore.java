@@ -56,54 +56,54 @@ final class TestLockStore implements LockStore, JobRecordStore {
 		}
 	}
 
-	private <T> CompletionStage<T> ask(Supplier<CompletionStage<T>> operation) {
+	private <T> CompletionStage<T> unlessOutage(Supplier<CompletionStage<T>> operation) {
 		return this.outage ? CompletableFuture.failedStage(new LockStoreUnavailableException(
 				"The store of the locks fails, because the test simulates an outage", null)) : operation.get();
 	}
 
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
-		return ask(() -> this.locks.acquire(request, enqueue));
+		return unlessOutage(() -> this.locks.acquire(request, enqueue));
 	}
 
 	@Override
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
-		return ask(() -> this.locks.recheck(requests));
+		return unlessOutage(() -> this.locks.recheck(requests));
 	}
 
 	@Override
 	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
-		return ask(() -> this.locks.renew(requests));
+		return unlessOutage(() -> this.locks.renew(requests));
 	}
 
 	@Override
 	public CompletionStage<Boolean> release(LeaseRequest request) {
-		return ask(() -> this.locks.release(request));
+		return unlessOutage(() -> this.locks.release(request));
 	}
 
 	@Override
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
-		return ask(() -> this.locks.keep(request));
+		return unlessOutage(() -> this.locks.keep(request));
 	}
 
 	@Override
 	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
-		return ask(() -> this.locks.transfer(request, successor));
+		return unlessOutage(() -> this.locks.transfer(request, successor));
 	}
 
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
-		return ask(() -> this.locks.inspect(key));
+		return unlessOutage(() -> this.locks.inspect(key));
 	}
 
 	@Override
 	public CompletionStage<LockPage> scan(@Nullable String cursor, int size) {
-		return ask(() -> this.locks.scan(cursor, size));
+		return unlessOutage(() -> this.locks.scan(cursor, size));
 	}
 
 	@Override
 	public CompletionStage<LockState> forceRelease(String key) {
-		return ask(() -> this.locks.forceRelease(key));
+		return unlessOutage(() -> this.locks.forceRelease(key));
 	}
 
 	@Override
@@ -113,13 +113,14 @@ final class TestLockStore implements LockStore, JobRecordStore {
 
 	@Override
 	public CompletionStage<Snapshot> read(String key) {
-		return ask(() -> this.locks.jobRecords().read(key)).thenApply((found) -> this.jobsOfThisTest.contains(key)
-				? found : new Snapshot(found.version(), "", found.holder(), found.time()));
+		return unlessOutage(() -> this.locks.jobRecords().read(key))
+			.thenApply((found) -> this.jobsOfThisTest.contains(key) ? found
+					: new Snapshot(found.version(), "", found.holder(), found.time()));
 	}
 
 	@Override
 	public CompletionStage<Boolean> write(String key, String owner, long version, String text, Duration ttl) {
-		return ask(() -> {
+		return unlessOutage(() -> {
 			this.jobsOfThisTest.add(key);
 			return this.locks.jobRecords().write(key, owner, version, text, ttl);
 		});
@@ -134,7 +135,7 @@ final class TestLockStore implements LockStore, JobRecordStore {
 
 	@Override
 	public CompletionStage<StoreStatus> status() {
-		return ask(this.locks::status);
+		return unlessOutage(this.locks::status);
 	}
 
 	@Override

@@ -55,7 +55,7 @@ class WrittenAnnotationsTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "0", "PT0S" })
-	void acceptsNoShortestHoldAndWarnsOfAMissingUnit(String zero, CapturedOutput output) {
+	void acceptsNoMinHoldAndWarnsOfAMissingUnit(String zero, CapturedOutput output) {
 		this.runner.withBean(Times.class).withPropertyValues("zero=" + zero).run((context) -> {
 			assertThat(context.getBean(Times.class).release()).isEqualTo(ReleaseOutcome.RELEASED);
 			assertThat(output).containsOnlyOnce("has no unit").contains("Write 30000ms");

@@ -439,7 +439,7 @@ class RetryTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "daily", "async", "reactive" })
-	void outcomeIsWrittenWhenTheStoreAnswersAgain(String job, CapturedOutput output) {
+	void outcomeIsWrittenWhenTheStoreRepliesAgain(String job, CapturedOutput output) {
 		ManualScheduler scheduler = start("distributed-lock.ttl=10m");
 		this.now = SIX;
 		this.body = (name) -> this.down = true;

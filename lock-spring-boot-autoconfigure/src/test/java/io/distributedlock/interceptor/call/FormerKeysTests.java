@@ -250,7 +250,7 @@ class FormerKeysTests {
 	}
 
 	@Test
-	void forcedReleaseFreesAFormerKeyThatIsTooLongForTheOwnerToken() {
+	void forcedReleaseFreesAFormerKeyThatIsTooLongForTheOwnerId() {
 		String day = "a-" + "b".repeat(3000);
 		this.rooms.book(day, 7, (lease) -> {
 			this.here.forceRelease(lease.key()).toCompletableFuture().join();

@@ -56,7 +56,7 @@ class FutureExecutionTests {
 
 	@AfterEach
 	void stop() {
-		this.instances.store.giveWithheldAnswers();
+		this.instances.store.giveWithheldReplies();
 		this.instances.stop();
 	}
 
@@ -180,12 +180,12 @@ class FutureExecutionTests {
 	void threadThatCompletesTheFutureWaitsForNoReleaseAndRunsNoCodeOfTheCaller() {
 		CompletableFuture<String> result = this.orders.pay("1", this.work);
 		CompletableFuture<String> thread = result.thenApply((receipt) -> Thread.currentThread().getName());
-		this.instances.store.withholdAnswersToReleases();
+		this.instances.store.withholdRepliesToReleases();
 		long start = System.nanoTime();
 		this.work.complete("paid");
 		assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(TwoInstances.RELEASE_TIMEOUT);
 		assertThat(result).as("completed before the lock was released").isNotDone();
-		this.instances.store.giveWithheldAnswers();
+		this.instances.store.giveWithheldReplies();
 		assertThat(thread).succeedsWithin(Duration.ofSeconds(5)).asString().startsWith("distributed-lock-completion-");
 	}
 

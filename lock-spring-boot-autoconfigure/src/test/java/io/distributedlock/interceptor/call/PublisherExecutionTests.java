@@ -80,7 +80,7 @@ class PublisherExecutionTests {
 
 	@AfterEach
 	void stop() {
-		this.instances.store.giveWithheldAnswers();
+		this.instances.store.giveWithheldReplies();
 		this.instances.stop();
 	}
 
@@ -593,8 +593,8 @@ class PublisherExecutionTests {
 
 	@Test
 	@Tag("full")
-	void releaseWithoutAnAnswerDelaysTheEndButNotForEver() {
-		this.instances.store.withholdAnswersToReleases();
+	void releaseWithoutAReplyDelaysTheEndButNotForEver() {
+		this.instances.store.withholdRepliesToReleases();
 		StepVerifier.create(this.orders.pay("1", Mono.just("paid")))
 			.expectNext("paid")
 			.expectComplete()

@@ -21,7 +21,7 @@ import io.distributedlock.store.StoreStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Locks in memory that answer like a server: later, and on a thread that must not block.
+ * Locks in memory that reply like a server: later, and on a thread that must not block.
  */
 final class RemoteStore implements LockStore {
 
@@ -46,21 +46,21 @@ final class RemoteStore implements LockStore {
 	}
 
 	/**
-	 * Let releases take effect, but do not answer them.
+	 * Let releases take effect, but do not reply to them.
 	 */
-	void withholdAnswersToReleases() {
+	void withholdRepliesToReleases() {
 		this.withholdsReleases = true;
 	}
 
-	void giveWithheldAnswers() {
+	void giveWithheldReplies() {
 		this.withholdsReleases = false;
-		for (Runnable answer = this.withheld.poll(); answer != null; answer = this.withheld.poll()) {
-			this.thread.execute(answer);
+		for (Runnable reply = this.withheld.poll(); reply != null; reply = this.withheld.poll()) {
+			this.thread.execute(reply);
 		}
 	}
 
 	/**
-	 * Answer acquisitions with an error.
+	 * Reply to acquisitions with an error.
 	 */
 	void refuseAcquisitions() {
 		this.refusesAcquisitions = true;
@@ -88,9 +88,9 @@ final class RemoteStore implements LockStore {
 	public CompletionStage<Boolean> release(LeaseRequest request) {
 		CompletionStage<Boolean> released = this.locks.release(request);
 		if (this.withholdsReleases) {
-			CompletableFuture<Boolean> answer = new CompletableFuture<>();
-			this.withheld.add(() -> released.thenAccept(answer::complete));
-			return answer;
+			CompletableFuture<Boolean> reply = new CompletableFuture<>();
+			this.withheld.add(() -> released.thenAccept(reply::complete));
+			return reply;
 		}
 		return later(released);
 	}
@@ -135,8 +135,8 @@ final class RemoteStore implements LockStore {
 		this.locks.listen();
 	}
 
-	private <T> CompletionStage<T> later(CompletionStage<T> answer) {
-		return answer.thenApplyAsync((value) -> value, this.thread);
+	private <T> CompletionStage<T> later(CompletionStage<T> reply) {
+		return reply.thenApplyAsync((value) -> value, this.thread);
 	}
 
 	@Override
