@@ -63,7 +63,7 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 		.of("com.zaxxer.hikari.HikariDataSource", "org.springframework.jdbc.datasource.ConnectionHolder")
 		.allMatch((name) -> ClassUtils.isPresent(name, ThreadTransactions.class.getClassLoader()));
 
-	private final @Nullable ConnectionPools pools = HIKARI_PRESENT ? new ConnectionPools() : null;
+	private final @Nullable ConnectionPoolRegistry pools = HIKARI_PRESENT ? new ConnectionPoolRegistry() : null;
 
 	private final Warnings warnings = new Warnings();
 
@@ -77,7 +77,7 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	private final LateWrites lateWrites;
 
-	private ThreadFences fences = new ThreadFences(null, new StaticListableBeanFactory());
+	private LazyFenceRegistry fences = new LazyFenceRegistry(null, new StaticListableBeanFactory());
 
 	/**
 	 * Create an instance.
@@ -114,10 +114,10 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	 * @param beans has the transaction managers
 	 */
 	public void allowFences(FenceSettings settings, ListableBeanFactory beans) {
-		this.fences = new ThreadFences(settings, beans);
+		this.fences = new LazyFenceRegistry(settings, beans);
 	}
 
-	ThreadFences fences() {
+	LazyFenceRegistry fences() {
 		return this.fences;
 	}
 

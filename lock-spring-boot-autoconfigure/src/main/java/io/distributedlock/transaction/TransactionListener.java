@@ -1,6 +1,6 @@
 package io.distributedlock.transaction;
 
-import io.distributedlock.transaction.fence.Fences;
+import io.distributedlock.transaction.fence.FenceRegistry;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.ConfigurableTransactionManager;
@@ -19,7 +19,7 @@ import org.springframework.transaction.TransactionStatus;
  * @param manager the transaction manager
  * @param fences checks fenced locks before each commit
  */
-record TransactionListener(Object manager, ThreadFences fences) implements TransactionExecutionListener {
+record TransactionListener(Object manager, LazyFenceRegistry fences) implements TransactionExecutionListener {
 
 	@Override
 	public void afterBegin(TransactionExecution transaction, @Nullable Throwable beginFailure) {
@@ -31,18 +31,18 @@ record TransactionListener(Object manager, ThreadFences fences) implements Trans
 			// A reactive transaction may begin on a thread that has a blocking one
 			boolean ofThread = transaction instanceof TransactionStatus && transaction.isNewTransaction();
 			TransactionLocks.current(this.manager, ofThread ? transaction : null);
-			Fences used = this.fences.ifUsed();
-			if (used != null && ofThread) {
-				used.afterBegin(this.manager, transaction.isReadOnly());
+			FenceRegistry registry = this.fences.ifUsed();
+			if (registry != null && ofThread) {
+				registry.afterBegin(this.manager, transaction.isReadOnly());
 			}
 		}
 	}
 
 	@Override
 	public void beforeCommit(TransactionExecution transaction) {
-		Fences used = this.fences.ifUsed();
-		if (used != null && transaction instanceof TransactionStatus status && status.isNewTransaction()) {
-			used.beforeCommit(this.manager, status, TransactionLocks.suspendedResources().isEmpty());
+		FenceRegistry registry = this.fences.ifUsed();
+		if (registry != null && transaction instanceof TransactionStatus status && status.isNewTransaction()) {
+			registry.beforeCommit(this.manager, status, TransactionLocks.suspendedResources().isEmpty());
 		}
 	}
 
@@ -68,8 +68,8 @@ record TransactionListener(Object manager, ThreadFences fences) implements Trans
 	}
 
 	private @Nullable RuntimeException takeRefusal(TransactionExecution transaction) {
-		Fences used = this.fences.ifUsed();
-		return (used != null) ? used.afterCompletion(transaction) : null;
+		FenceRegistry registry = this.fences.ifUsed();
+		return (registry != null) ? registry.afterCompletion(transaction) : null;
 	}
 
 	private static void completed(TransactionExecution transaction, boolean committed) {

@@ -15,7 +15,7 @@
  * fencing token asks the store whether it still has the lock. The higher number alone
  * proves nothing, as fencing tokens can restart lower after the store has lost its data.
  * <p>
- * Begin with {@code Fences}.
+ * Begin with {@code FenceRegistry}.
  */
 @NullMarked
 package io.distributedlock.transaction.fence;

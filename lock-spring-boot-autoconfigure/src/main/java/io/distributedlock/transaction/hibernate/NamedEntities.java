@@ -21,7 +21,7 @@ final class NamedEntities {
 	private NamedEntities() {
 	}
 
-	static Set<TrackedEntity> of(LockedCall call, TrackedEntities entities) {
+	static Set<TrackedEntity> of(LockedCall call, EntityTracker entities) {
 		Set<TrackedEntity> named = new LinkedHashSet<>();
 		for (Object argument : call.arguments()) {
 			TrackedEntity entity = Hibernate.isInitialized(argument) ? entities.find(Hibernate.unproxy(argument))

@@ -26,7 +26,7 @@ final class QueryRun {
 	 */
 	private final Map<TrackedEntity, LockMode> lowered = new LinkedHashMap<>();
 
-	private final TrackedEntities entities;
+	private final EntityTracker entities;
 
 	private final Refresher refresher;
 
@@ -34,7 +34,7 @@ final class QueryRun {
 
 	private final SelectionQuery<?> query;
 
-	QueryRun(TrackedEntities entities, Refresher refresher, LockedCode code, SelectionQuery<?> query) {
+	QueryRun(EntityTracker entities, Refresher refresher, LockedCode code, SelectionQuery<?> query) {
 		this.entities = entities;
 		this.refresher = refresher;
 		this.code = code;

@@ -25,7 +25,7 @@ final class Refresher {
 
 	private final SessionImplementor session;
 
-	private final TrackedEntities entities;
+	private final EntityTracker entities;
 
 	private final MappedTables tables;
 
@@ -33,7 +33,7 @@ final class Refresher {
 
 	private boolean active;
 
-	Refresher(SessionImplementor session, TrackedEntities entities, MappedTables tables) {
+	Refresher(SessionImplementor session, EntityTracker entities, MappedTables tables) {
 		this.session = session;
 		this.entities = entities;
 		this.tables = tables;

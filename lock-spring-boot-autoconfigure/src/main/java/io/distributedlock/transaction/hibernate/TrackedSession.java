@@ -50,7 +50,7 @@ final class TrackedSession implements SessionEventListener {
 
 	private final SessionImplementor session;
 
-	private final TrackedEntities entities;
+	private final EntityTracker entities;
 
 	private final Refresher refresher;
 
@@ -67,7 +67,7 @@ final class TrackedSession implements SessionEventListener {
 
 	TrackedSession(SessionImplementor session, MappedTables tables, Runnable onClose) {
 		this.session = session;
-		this.entities = new TrackedEntities(session);
+		this.entities = new EntityTracker(session);
 		this.refresher = new Refresher(session, this.entities, tables);
 		this.guard = new LostUpdateGuard(session);
 		this.onClose = onClose;

@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import io.distributedlock.LockException;
 import io.distributedlock.transaction.TransactionLocks.State;
 import io.distributedlock.transaction.fence.FenceSettings;
-import io.distributedlock.transaction.fence.Fences;
+import io.distributedlock.transaction.fence.FenceRegistry;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.ListableBeanFactory;
@@ -13,51 +13,51 @@ import org.springframework.transaction.support.AbstractPlatformTransactionManage
 import org.springframework.util.ClassUtils;
 
 /**
- * Creates the {@link Fences} for the first fenced lock. Until then, none of their code is
+ * Creates the {@link FenceRegistry} for the first fenced lock. Until then, none of their code is
  * loaded.
  */
-final class ThreadFences {
+final class LazyFenceRegistry {
 
-	private final AtomicReference<@Nullable Fences> fences = new AtomicReference<>();
+	private final AtomicReference<@Nullable FenceRegistry> fences = new AtomicReference<>();
 
 	private final @Nullable FenceSettings settings;
 
 	private final ListableBeanFactory beans;
 
-	ThreadFences(@Nullable FenceSettings settings, ListableBeanFactory beans) {
+	LazyFenceRegistry(@Nullable FenceSettings settings, ListableBeanFactory beans) {
 		this.settings = settings;
 		this.beans = beans;
 	}
 
 	/**
-	 * Return the fences, or null if no lock has been fenced so far.
+	 * Return the registry, or null if no lock has been fenced so far.
 	 */
-	@Nullable Fences ifUsed() {
+	@Nullable FenceRegistry ifUsed() {
 		return this.fences.get();
 	}
 
 	/**
-	 * Return the fences for a lock that is about to be acquired or entered.
+	 * Return the registry for a lock that is about to be acquired or entered.
 	 * @param independent whether its method will suspend the transaction of the thread
 	 * @throws IllegalStateException if it cannot be fenced here
 	 */
-	Fences forLock(String key, boolean independent) {
-		Fences used = this.fences.get();
-		if (used == null) {
+	FenceRegistry forLock(String key, boolean independent) {
+		FenceRegistry registry = this.fences.get();
+		if (registry == null) {
 			if (this.settings == null || !ClassUtils.isPresent("org.springframework.jdbc.datasource.ConnectionHolder",
 					getClass().getClassLoader())) {
 				throw new IllegalStateException(
 						"Lock '%s' is fenced, but the application uses neither JDBC nor JPA. Add one, or remove 'fenced'."
 							.formatted(LockException.printable(key)));
 			}
-			this.fences.compareAndSet(null, new Fences(key, this.settings, this.beans, this::reportsCommits));
+			this.fences.compareAndSet(null, new FenceRegistry(key, this.settings, this.beans, this::reportsCommits));
 			return forLock(key, independent);
 		}
 		if (!independent) {
 			State state = TransactionLocks.state();
-			used.refuseInTransaction(key, state == State.OPEN || state == State.COMPLETED);
+			registry.refuseInTransaction(key, state == State.OPEN || state == State.COMPLETED);
 		}
-		return used;
+		return registry;
 	}
 
 	/**

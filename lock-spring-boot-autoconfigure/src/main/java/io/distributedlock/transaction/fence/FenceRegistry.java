@@ -36,9 +36,9 @@ import org.springframework.util.ClassUtils;
  * @hidden
  */
 @InternalApi
-public final class Fences {
+public final class FenceRegistry {
 
-	private static final Log logger = LogFactory.getLog(Fences.class);
+	private static final Log logger = LogFactory.getLog(FenceRegistry.class);
 
 	private static final String PROPERTY = "'distributed-lock.fence.transaction-managers'";
 
@@ -60,7 +60,7 @@ public final class Fences {
 	 * @param reportsCommits whether a manager reports its transactions to this object
 	 * @throws IllegalStateException if there is none, or one cannot be fenced
 	 */
-	public Fences(String key, FenceSettings settings, ListableBeanFactory beans, Predicate<Object> reportsCommits) {
+	public FenceRegistry(String key, FenceSettings settings, ListableBeanFactory beans, Predicate<Object> reportsCommits) {
 		this.keyPrefix = settings.keyPrefix();
 		List<String> all = List.of(beans.getBeanNamesForType(PlatformTransactionManager.class));
 		if (all.isEmpty()) {

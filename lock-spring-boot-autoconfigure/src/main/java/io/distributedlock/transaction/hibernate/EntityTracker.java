@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * the locks of the session. All entities are listed before it ticks, so one that is not
  * listed was read after the latest lock.
  */
-final class TrackedEntities {
+final class EntityTracker {
 
 	private final SessionImplementor session;
 
@@ -25,7 +25,7 @@ final class TrackedEntities {
 
 	private long locks;
 
-	TrackedEntities(SessionImplementor session) {
+	EntityTracker(SessionImplementor session) {
 		this.session = session;
 	}
 

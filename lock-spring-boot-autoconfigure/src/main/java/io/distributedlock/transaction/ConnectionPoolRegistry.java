@@ -33,9 +33,9 @@ import org.springframework.util.ClassUtils;
  * Finds the pools behind transaction managers, and the connections that a thread has from
  * them. Loaded only if HikariCP and Spring's support for JDBC are present.
  */
-final class ConnectionPools {
+final class ConnectionPoolRegistry {
 
-	private static final Log logger = LogFactory.getLog(ConnectionPools.class);
+	private static final Log logger = LogFactory.getLog(ConnectionPoolRegistry.class);
 
 	private final Map<HikariDataSource, HikariConnections> pools = new ConcurrentHashMap<>();
 
@@ -45,7 +45,7 @@ final class ConnectionPools {
 	private final Map<Object, HikariConnections> bySource = new ConcurrentHashMap<>();
 
 	private final boolean hibernate = ThreadResources.JPA_PRESENT
-			&& ClassUtils.isPresent("org.hibernate.Session", ConnectionPools.class.getClassLoader());
+			&& ClassUtils.isPresent("org.hibernate.Session", ConnectionPoolRegistry.class.getClassLoader());
 
 	/**
 	 * Watch the pool of an initialized transaction manager.
@@ -141,7 +141,7 @@ final class ConnectionPools {
 		return holders;
 	}
 
-	private record Begins(ConnectionPools pools, HikariConnections pool) implements TransactionExecutionListener {
+	private record Begins(ConnectionPoolRegistry pools, HikariConnections pool) implements TransactionExecutionListener {
 
 		@Override
 		public void beforeBegin(TransactionExecution transaction) {
