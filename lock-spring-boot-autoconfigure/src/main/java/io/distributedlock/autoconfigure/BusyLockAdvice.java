@@ -12,7 +12,7 @@ import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.RestControllerAdvice;
 
 /**
- * Answers requests whose lock is busy, or whose store is unavailable. The answer names
+ * Answers requests whose lock is busy, or whose store is unavailable. The response names
  * neither the key nor the holder, because both may be confidential. Nothing is logged
  * here: the engine reports an outage once, however many requests it affects.
  *

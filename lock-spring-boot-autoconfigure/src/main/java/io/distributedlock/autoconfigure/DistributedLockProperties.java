@@ -75,7 +75,7 @@ public class DistributedLockProperties {
 	private ReleaseMode release = ReleaseMode.SYNC;
 
 	/**
-	 * How long to wait for an answer of the store, even if the wait time is shorter.
+	 * How long to wait for a reply from the store, even if the wait time is shorter.
 	 */
 	private Duration responseTimeout = Duration.ofSeconds(2);
 

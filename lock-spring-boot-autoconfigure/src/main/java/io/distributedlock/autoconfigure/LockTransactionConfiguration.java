@@ -56,12 +56,10 @@ class LockTransactionConfiguration {
 		DistributedLockProperties.Transaction properties = properties(environment);
 		@SuppressWarnings("deprecation")
 		boolean ownPersistenceContext = properties.isOwnPersistenceContext();
-		ThreadTransactions transactions = new ThreadTransactions(ownTransactions,
+		return new ThreadTransactions(ownTransactions,
 				new StaleReadSettings(properties.isReloadEntities(), properties.isLostUpdateGuard(),
 						properties.getStaleReads() == StaleReads.FAIL, ownPersistenceContext),
-				beans);
-		transactions.allowFences(fenceSettings(environment), beans);
-		return transactions;
+				fenceSettings(environment), beans);
 	}
 
 	private static FenceSettings fenceSettings(Environment environment) {
@@ -122,10 +120,9 @@ class LockTransactionConfiguration {
 		@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 		static ReactiveTransactionScopes distributedLockTransactionScopes(OwnTransactions ownTransactions,
 				Environment environment) {
-			ReactiveTransactionScopes scopes = new ReactiveTransactionScopes(ownTransactions,
-					properties(environment).getStaleReads() == StaleReads.FAIL);
-			scopes.setCommitGuard(properties(environment).isCommitGuard());
-			return scopes;
+			DistributedLockProperties.Transaction properties = properties(environment);
+			return new ReactiveTransactionScopes(ownTransactions, properties.getStaleReads() == StaleReads.FAIL,
+					properties.isCommitGuard());
 		}
 
 	}

@@ -14,17 +14,11 @@ import org.springframework.beans.factory.ListableBeanFactory;
 /**
  * Notices a job of ShedLock that is skipped because of another application. ShedLock's
  * own provider keeps applications apart by its environment, which ours does not have.
+ *
+ * @param beans has the lock provider, if the application uses it
+ * @param jobs warns of the other application
  */
-final class ShedLockCheck implements LockListener {
-
-	private final ListableBeanFactory beans;
-
-	private final Jobs jobs;
-
-	ShedLockCheck(ListableBeanFactory beans, Jobs jobs) {
-		this.beans = beans;
-		this.jobs = jobs;
-	}
+record ShedLockCheck(ListableBeanFactory beans, Jobs jobs) implements LockListener {
 
 	@Override
 	public boolean isActive() {

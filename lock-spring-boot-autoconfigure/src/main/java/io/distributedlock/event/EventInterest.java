@@ -17,18 +17,14 @@ import org.springframework.core.ResolvableType;
 
 /**
  * Knows which lock events have listeners in an application context or its parents.
+ *
+ * @param context the application context
  */
-final class EventInterest {
+record EventInterest(ApplicationContext context) {
 
 	static final Set<Class<? extends LockEvent>> ALL = Set.of(LockEvent.Acquired.class, LockEvent.Contended.class,
 			LockEvent.Released.class, LockEvent.Lost.class, LockEvent.Deadlock.class, LockEvent.ForceReleased.class,
 			LockEvent.StoreDegraded.class, LockEvent.StoreRecovered.class);
-
-	private final ApplicationContext context;
-
-	EventInterest(ApplicationContext context) {
-		this.context = context;
-	}
 
 	/**
 	 * Return the types of events that have a listener.

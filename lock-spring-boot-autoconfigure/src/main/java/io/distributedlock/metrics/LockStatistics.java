@@ -68,7 +68,7 @@ public final class LockStatistics implements LockListener {
 	}
 
 	/**
-	 * Return how many calls of the store got no usable answer.
+	 * Return how many calls of the store got no usable reply.
 	 * @return the number of failures
 	 */
 	public long storeUnavailable() {

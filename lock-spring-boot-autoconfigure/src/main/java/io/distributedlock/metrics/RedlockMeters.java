@@ -43,22 +43,16 @@ public final class RedlockMeters implements MeterBinder {
 	private void bind(MeterRegistry registry, String address) {
 		Tags tags = Tags.of("node", address);
 		for (NodeStatus.State state : NodeStatus.State.values()) {
-			gauge(registry, "distributed.lock.redlock.node.state",
-					tags.and("state", state.name().toLowerCase(Locale.ROOT)), address,
-					(node) -> (node.state() == state) ? 1 : 0, "1 for the state that the node is in");
+			ToDoubleFunction<NodeStatus> inState = (node) -> (node.state() == state) ? 1 : 0;
+			Gauge.builder("distributed.lock.redlock.node.state", this.store, (store) -> value(store, address, inState))
+				.tags(tags.and("state", state.name().toLowerCase(Locale.ROOT)))
+				.description("1 for the state that the node is in")
+				.register(registry);
 		}
 		time(registry, "distributed.lock.redlock.node.skew", tags, address, NodeStatus::clockSkew,
 				"By how much the clock of the node is ahead");
 		time(registry, "distributed.lock.redlock.node.roundtrip", tags, address, NodeStatus::roundTrip,
 				"How long the latest request to the node took");
-	}
-
-	private void gauge(MeterRegistry registry, String meter, Tags tags, String address,
-			ToDoubleFunction<NodeStatus> value, String description) {
-		Gauge.builder(meter, this.store, (store) -> value(store, address, value))
-			.tags(tags)
-			.description(description)
-			.register(registry);
 	}
 
 	private void time(MeterRegistry registry, String meter, Tags tags, String address,

@@ -9,17 +9,12 @@ import io.micrometer.core.instrument.binder.MeterBinder;
 /**
  * Counts the callers that the {@link ThreadGuard} has refused.
  *
+ * @param guard the guard
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-public final class ThreadGuardMeters implements MeterBinder {
-
-	private final ThreadGuard guard;
-
-	public ThreadGuardMeters(ThreadGuard guard) {
-		this.guard = guard;
-	}
+public record ThreadGuardMeters(ThreadGuard guard) implements MeterBinder {
 
 	@Override
 	public void bindTo(MeterRegistry registry) {

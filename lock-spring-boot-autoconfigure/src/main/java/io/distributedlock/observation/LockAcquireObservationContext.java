@@ -98,7 +98,7 @@ public class LockAcquireObservationContext extends LockObservationContext<LockAc
 		CLOSED,
 
 		/**
-		 * The store gave no usable answer.
+		 * The store gave no usable reply.
 		 */
 		UNAVAILABLE,
 

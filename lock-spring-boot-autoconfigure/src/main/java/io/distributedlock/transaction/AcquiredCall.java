@@ -9,7 +9,8 @@ import io.distributedlock.transaction.hibernate.LockedCall;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call that has got its locks, as a persistence context sees it.
+ * Describes a call that has acquired its locks to the package {@code hibernate}, which
+ * reloads the entities of the call.
  *
  * @param acquisition the locks and their method
  * @param section gets the result of the call

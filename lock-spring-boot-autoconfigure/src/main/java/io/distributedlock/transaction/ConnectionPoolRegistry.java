@@ -15,7 +15,6 @@ import io.distributedlock.pool.ConnectionPool;
 import io.distributedlock.pool.HeldConnection;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
-import jakarta.persistence.EntityManager;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -27,11 +26,11 @@ import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
-import org.springframework.util.ClassUtils;
 
 /**
- * Finds the pools behind transaction managers, and the connections that a thread has from
- * them. Loaded only if HikariCP and Spring's support for JDBC are present.
+ * Knows the HikariCP pool behind each transaction manager, and finds the connections that
+ * the current thread has borrowed from these pools. It is loaded only if HikariCP and
+ * Spring's support for JDBC are present.
  */
 final class ConnectionPoolRegistry {
 
@@ -43,9 +42,6 @@ final class ConnectionPoolRegistry {
 	 * The pools by the data sources of transaction managers, which may be wrappers.
 	 */
 	private final Map<Object, HikariConnections> bySource = new ConcurrentHashMap<>();
-
-	private final boolean hibernate = ThreadResources.JPA_PRESENT
-			&& ClassUtils.isPresent("org.hibernate.Session", ConnectionPoolRegistry.class.getClassLoader());
 
 	/**
 	 * Watch the pool of an initialized transaction manager.
@@ -104,8 +100,8 @@ final class ConnectionPoolRegistry {
 			List<Object> holders = holders(resources, pool);
 			if (!holders.isEmpty() && (held == null || pool.isExhausted())) {
 				held = new HeldConnection(pool, holders.size(),
-						(this.hibernate && !transactional && holders.size() == 1) ? Jpa.giveBack(holders.get(0))
-								: null);
+						(ThreadResources.HIBERNATE_PRESENT && !transactional && holders.size() == 1)
+								? Jpa.giveBack(holders.get(0)) : null);
 			}
 		}
 		return held;
@@ -129,11 +125,10 @@ final class ConnectionPoolRegistry {
 	private List<Object> holders(Map<Object, Object> resources, HikariConnections pool) {
 		List<Object> holders = new ArrayList<>();
 		resources.forEach((resource, key) -> {
-			// JPA binds a holder, too, with another handle that may have no connection
-			// yet
+			// JPA also binds a holder, whose handle may have no connection yet
 			Object source = (resource instanceof ConnectionHolder holder
 					&& holder.getConnectionHandle() instanceof SimpleConnectionHandle) ? key
-							: (this.hibernate ? Jpa.connectedSource(key, resource) : null);
+							: (ThreadResources.HIBERNATE_PRESENT ? Jpa.connectedSource(key, resource) : null);
 			if (source != null && pool.equals(this.bySource.get(source))) {
 				holders.add(resource);
 			}
@@ -141,7 +136,8 @@ final class ConnectionPoolRegistry {
 		return holders;
 	}
 
-	private record Begins(ConnectionPoolRegistry pools, HikariConnections pool) implements TransactionExecutionListener {
+	private record Begins(ConnectionPoolRegistry pools,
+			HikariConnections pool) implements TransactionExecutionListener {
 
 		@Override
 		public void beforeBegin(TransactionExecution transaction) {
@@ -172,19 +168,14 @@ final class ConnectionPoolRegistry {
 	private static final class Jpa {
 
 		static @Nullable DataSource connectedSource(Object key, Object resource) {
-			HibernateContext context = context(resource);
+			HibernateContext context = HibernateContext.of(ThreadResources.Jpa.entityManagerIn(resource));
 			return (context != null && context.connection() != null && key instanceof EntityManagerFactoryInfo factory)
 					? factory.getDataSource() : null;
 		}
 
 		static @Nullable Runnable giveBack(Object resource) {
-			HibernateContext context = context(resource);
+			HibernateContext context = HibernateContext.of(ThreadResources.Jpa.entityManagerIn(resource));
 			return (context != null && context.isIdle()) ? context::returnConnection : null;
-		}
-
-		private static @Nullable HibernateContext context(Object resource) {
-			EntityManager entityManager = ThreadResources.Jpa.entityManagerIn(resource);
-			return (entityManager != null) ? HibernateContext.of(entityManager) : null;
 		}
 
 	}

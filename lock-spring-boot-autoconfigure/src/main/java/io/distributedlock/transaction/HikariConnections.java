@@ -16,9 +16,10 @@ import io.distributedlock.pool.ConnectionPool;
 import org.springframework.transaction.TransactionExecution;
 
 /**
- * A pool of HikariCP. It has no priorities, so to keep its last connection for the holder
- * of a lock, transactions that may become waiters queue here instead of there. Loaded
- * only if HikariCP is present.
+ * The {@link ConnectionPool} for a {@link HikariDataSource}. If the waiters of a lock
+ * borrow all connections, its holder gets none, and all of them stall. HikariCP cannot
+ * prefer the holder, so this class delays a transaction that may later wait for a lock if
+ * it would take the last connection. It is loaded only if HikariCP is present.
  */
 final class HikariConnections implements ConnectionPool {
 

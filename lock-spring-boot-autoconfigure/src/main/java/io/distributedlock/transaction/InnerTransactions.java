@@ -27,13 +27,14 @@ import org.springframework.transaction.reactive.TransactionContext;
 import org.springframework.transaction.reactive.TransactionSynchronization;
 
 /**
- * The reactive transactions that begin under the locks of one subscription. They must not
- * commit if one of the locks is lost. And if the subscriber cancels, their commit or
- * rollback continues, so the locks must outlast it.
+ * Tracks the reactive transactions that begin inside a locked {@code Mono} or
+ * {@code Flux}, for one subscription. They must not commit if one of the locks is lost.
+ * If the subscriber cancels, their commit or rollback continues, so the locks are
+ * released only after it.
  * <p>
- * Spring tells nothing outside a transaction about it. But it puts each transaction into
- * the context that it gets from its subscriber, and reads it from there to commit. So
- * that context records and guards them.
+ * Spring has no callback for code around a reactive transaction. But it puts each
+ * transaction into the Reactor context of the subscriber, and reads it from there to
+ * commit. So this class wraps that context in order to record and guard the transactions.
  */
 final class InnerTransactions implements InnerScopes {
 

@@ -4,8 +4,8 @@ import java.util.concurrent.atomic.AtomicReference;
 
 import io.distributedlock.LockException;
 import io.distributedlock.transaction.TransactionLocks.State;
-import io.distributedlock.transaction.fence.FenceSettings;
 import io.distributedlock.transaction.fence.FenceRegistry;
+import io.distributedlock.transaction.fence.FenceSettings;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.ListableBeanFactory;
@@ -13,18 +13,18 @@ import org.springframework.transaction.support.AbstractPlatformTransactionManage
 import org.springframework.util.ClassUtils;
 
 /**
- * Creates the {@link FenceRegistry} for the first fenced lock. Until then, none of their code is
- * loaded.
+ * Creates the {@link FenceRegistry} when the first fenced lock is requested, so that an
+ * application without fenced locks never loads it.
  */
 final class LazyFenceRegistry {
 
 	private final AtomicReference<@Nullable FenceRegistry> fences = new AtomicReference<>();
 
-	private final @Nullable FenceSettings settings;
+	private final FenceSettings settings;
 
 	private final ListableBeanFactory beans;
 
-	LazyFenceRegistry(@Nullable FenceSettings settings, ListableBeanFactory beans) {
+	LazyFenceRegistry(FenceSettings settings, ListableBeanFactory beans) {
 		this.settings = settings;
 		this.beans = beans;
 	}
@@ -44,7 +44,7 @@ final class LazyFenceRegistry {
 	FenceRegistry forLock(String key, boolean independent) {
 		FenceRegistry registry = this.fences.get();
 		if (registry == null) {
-			if (this.settings == null || !ClassUtils.isPresent("org.springframework.jdbc.datasource.ConnectionHolder",
+			if (!ClassUtils.isPresent("org.springframework.jdbc.datasource.ConnectionHolder",
 					getClass().getClassLoader())) {
 				throw new IllegalStateException(
 						"Lock '%s' is fenced, but the application uses neither JDBC nor JPA. Add one, or remove 'fenced'."

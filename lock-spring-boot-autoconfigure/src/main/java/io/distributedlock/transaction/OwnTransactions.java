@@ -16,7 +16,10 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Recognizes locked methods that are independent of the transaction of their caller.
+ * Reads the {@code @Transactional} attributes of locked methods. A method is
+ * <em>independent</em> if it suspends the transaction of its caller, with
+ * {@code REQUIRES_NEW} or {@code NOT_SUPPORTED}. The caller's transaction then does not
+ * keep the locks of that method.
  * <p>
  * Internal: the auto-configuration creates it.
  *

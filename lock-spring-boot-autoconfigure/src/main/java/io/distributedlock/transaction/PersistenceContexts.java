@@ -28,16 +28,13 @@ import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.util.ClassUtils;
 
 /**
- * The persistence contexts that are bound to the current thread. Loaded only if JPA and
- * Spring's support for it are present.
+ * Prepares the JPA persistence contexts of the current thread for locked code. It has
+ * Hibernate's entities reloaded, and reports those that cannot be reloaded. It is loaded
+ * only if JPA and Spring's support for it are present.
  */
 final class PersistenceContexts {
-
-	private static final boolean HIBERNATE_PRESENT = ClassUtils.isPresent("org.hibernate.Session",
-			PersistenceContexts.class.getClassLoader());
 
 	private static final String REMEDY = "Read entities only inside the lock: set 'spring.jpa.open-in-view' to false, "
 			+ "and put @Transactional on the locked method and not on its callers.";
@@ -52,7 +49,7 @@ final class PersistenceContexts {
 		this.settings = settings;
 		this.reports = reports;
 		this.arguments = new EntityArguments(beans);
-		if (HIBERNATE_PRESENT && settings.reloadEntities()) {
+		if (ThreadResources.HIBERNATE_PRESENT && settings.reloadEntities()) {
 			HibernateLinkage.check();
 		}
 	}
@@ -63,7 +60,7 @@ final class PersistenceContexts {
 	 * source when they are needed
 	 */
 	void beforeWait(Predicate<DataSource> guarded) {
-		if (HIBERNATE_PRESENT && this.settings.reloadEntities()) {
+		if (this.settings.reloadEntities()) {
 			ofHibernate().forEach((context, source) -> {
 				// The next connection of a router may lead to another database
 				if (source == null || !(guarded.test(source) || isRouter(source))) {
@@ -106,7 +103,7 @@ final class PersistenceContexts {
 	}
 
 	private List<String> problemsOf(EntityManager entityManager) {
-		HibernateContext context = HIBERNATE_PRESENT ? HibernateContext.of(entityManager) : null;
+		HibernateContext context = ThreadResources.HIBERNATE_PRESENT ? HibernateContext.of(entityManager) : null;
 		if (context == null) {
 			return List
 				.of("the caller has a persistence context of another provider (%s), and only Hibernate's entities are reloaded. %s"
@@ -176,7 +173,7 @@ final class PersistenceContexts {
 	 */
 	private static Map<HibernateContext, @Nullable DataSource> ofHibernate() {
 		Map<HibernateContext, @Nullable DataSource> contexts = new LinkedHashMap<>();
-		if (!HIBERNATE_PRESENT) {
+		if (!ThreadResources.HIBERNATE_PRESENT) {
 			return contexts;
 		}
 		ThreadResources.Jpa.entityManagers().forEach((key, entityManager) -> {

@@ -11,8 +11,9 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.transaction.TransactionExecution;
 
 /**
- * The open transactions of one pool. They show which connections will come back in time
- * for the holder of a lock, so that no further one has to be kept free.
+ * Tracks the open transactions of one connection pool. From them,
+ * {@link HikariConnections} predicts whether a connection will be returned in time for
+ * the holder of a lock. If so, it does not have to keep another one free.
  * <p>
  * A transaction is <em>unrelated</em> if it begins outside any lock, and no transaction
  * of its name has ever waited for one. If that turns out to be wrong, the stall is ended

@@ -10,9 +10,9 @@ import org.springframework.core.Ordered;
 import org.springframework.transaction.reactive.TransactionSynchronization;
 
 /**
- * Tells a subscription with {@code onceFor} how a reactive transaction ends. It comes
- * first and acts at the commit, because Spring skips all later synchronizations if one
- * fails after the commit.
+ * A synchronization that tells a reactive call with {@code onceFor} whether a transaction
+ * was committed. It has the highest precedence and reports in {@code afterCommit},
+ * because Spring skips all later synchronizations if one fails after the commit.
  */
 abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
 

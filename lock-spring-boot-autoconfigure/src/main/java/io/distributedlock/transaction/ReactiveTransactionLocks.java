@@ -16,8 +16,9 @@ import org.springframework.transaction.reactive.TransactionSynchronization;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
 
 /**
- * The locks that a reactive transaction keeps. They are checked before its commit, and
- * released after all its other synchronizations.
+ * A synchronization that holds the locks that were acquired inside a reactive
+ * transaction. It checks them before the commit, and releases them after all other
+ * synchronizations have completed.
  */
 final class ReactiveTransactionLocks implements TransactionSynchronization {
 

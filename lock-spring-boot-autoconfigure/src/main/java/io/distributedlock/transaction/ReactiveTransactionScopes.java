@@ -17,8 +17,9 @@ import org.springframework.transaction.reactive.TransactionContextManager;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
 
 /**
- * Finds the reactive transaction of a subscription. The transaction keeps its locks until
- * it has completed.
+ * Finds the reactive transaction in the Reactor context of a locked call, and gives it a
+ * {@link SubscriptionScope}, which keeps the locks of the call until the transaction has
+ * completed. This is the reactive counterpart of {@link ThreadTransactions}.
  * <p>
  * Internal: the auto-configuration sets it on the advisor.
  *
@@ -30,7 +31,7 @@ public final class ReactiveTransactionScopes implements SubscriptionScope.Finder
 
 	private final OwnTransactions ownTransactions;
 
-	private volatile boolean commitGuard = true;
+	private final boolean commitGuard;
 
 	private final StaleReadCheck staleReads;
 
@@ -41,25 +42,19 @@ public final class ReactiveTransactionScopes implements SubscriptionScope.Finder
 	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
 	 * @param refuseStaleReads whether to refuse a lock, instead of logging a warning, if
 	 * the transaction may use data that it has read before
+	 * @param commitGuard whether a transaction is rolled back if it has lost a lock that
+	 * it keeps, or one around it
 	 */
-	public ReactiveTransactionScopes(OwnTransactions ownTransactions, boolean refuseStaleReads) {
+	public ReactiveTransactionScopes(OwnTransactions ownTransactions, boolean refuseStaleReads, boolean commitGuard) {
 		this.ownTransactions = ownTransactions;
-		this.staleReads = new StaleReadCheck(refuseStaleReads);
-	}
-
-	/**
-	 * Set whether a transaction is rolled back if it has lost a lock that it keeps, or
-	 * one around it.
-	 * @param commitGuard whether to roll back, by default true
-	 */
-	public void setCommitGuard(boolean commitGuard) {
+		this.staleReads = new StaleReadCheck(new StaleReadReports(refuseStaleReads), null);
 		this.commitGuard = commitGuard;
 	}
 
 	@Override
 	public @Nullable SubscriptionScope find(ContextView context) {
 		TransactionContext transaction = openTransaction(context);
-		return (transaction != null) ? scope(transaction, this.staleReads, this.commitGuard) : null;
+		return (transaction != null) ? scope(transaction) : null;
 	}
 
 	@Override
@@ -108,12 +103,12 @@ public final class ReactiveTransactionScopes implements SubscriptionScope.Finder
 	 * Return the one scope of a transaction, in which subscriptions may run at the same
 	 * time.
 	 */
-	private static SubscriptionScope scope(TransactionContext transaction, StaleReadCheck staleReads, boolean guarded) {
+	private SubscriptionScope scope(TransactionContext transaction) {
 		synchronized (transaction) {
 			ReactiveTransactionLocks locks = ReactiveTransactionLocks.find(transaction);
 			if (locks == null) {
 				locks = new ReactiveTransactionLocks(transaction,
-						new SubscriptionScope((spec) -> staleReads.check(spec, transaction)), guarded);
+						new SubscriptionScope((spec) -> this.staleReads.check(spec, transaction)), this.commitGuard);
 				new TransactionSynchronizationManager(transaction).registerSynchronization(locks);
 			}
 			return locks.scope();

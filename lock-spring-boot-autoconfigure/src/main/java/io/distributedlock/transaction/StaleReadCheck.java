@@ -23,8 +23,9 @@ import org.springframework.transaction.reactive.TransactionContext;
 import org.springframework.util.ClassUtils;
 
 /**
- * Detects transactions that return old data however often the holder of a lock reads it:
- * those with a snapshot, or with the cache of MyBatis.
+ * Detects that a lock is acquired inside a transaction that cannot see the changes of the
+ * previous holder. Such a transaction reads from a snapshot, as with
+ * {@code REPEATABLE_READ}, or from the session cache of MyBatis.
  */
 final class StaleReadCheck {
 
@@ -47,14 +48,6 @@ final class StaleReadCheck {
 	private final StaleReadReports reports;
 
 	private final @Nullable PersistenceContexts contexts;
-
-	/**
-	 * Create a check for reactive transactions.
-	 * @param refuse whether to refuse a lock if its holder may use old data
-	 */
-	StaleReadCheck(boolean refuse) {
-		this(new StaleReadReports(refuse), null);
-	}
 
 	StaleReadCheck(StaleReadReports reports, @Nullable PersistenceContexts contexts) {
 		this.reports = reports;

@@ -9,8 +9,8 @@ import org.apache.commons.logging.LogFactory;
 import org.springframework.transaction.IllegalTransactionStateException;
 
 /**
- * Reports old data that a holder may use: with one warning for each method and cause, or
- * by refusing the lock.
+ * Reports that the holder of a lock may use data that was read before the lock. Depending
+ * on the settings, it logs one warning for each method and cause, or refuses the lock.
  */
 final class StaleReadReports {
 

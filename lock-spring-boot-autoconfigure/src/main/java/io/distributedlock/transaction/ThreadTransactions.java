@@ -29,9 +29,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
-import org.springframework.beans.factory.support.StaticListableBeanFactory;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.util.ClassUtils;
@@ -77,44 +75,24 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 
 	private final LateWrites lateWrites;
 
-	private LazyFenceRegistry fences = new LazyFenceRegistry(null, new StaticListableBeanFactory());
-
-	/**
-	 * Create an instance.
-	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
-	 * @param ownPersistenceContext whether a method that is called outside a transaction
-	 * ignores the persistence context of its caller
-	 * @param refuseStaleReads whether to refuse a lock, instead of logging a warning, if
-	 * the thread may use data that it has read before
-	 */
-	public ThreadTransactions(OwnTransactions ownTransactions, boolean ownPersistenceContext,
-			boolean refuseStaleReads) {
-		this(ownTransactions, new StaleReadSettings(true, true, refuseStaleReads, ownPersistenceContext),
-				new StaticListableBeanFactory());
-	}
+	private final LazyFenceRegistry fences;
 
 	/**
 	 * Create an instance.
 	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
 	 * @param settings what to do about data that a thread has read before a lock
-	 * @param beans has the entity manager factories, if any
+	 * @param fenceSettings the settings of fenced locks
+	 * @param beans has the transaction managers and entity manager factories, if any
 	 */
-	public ThreadTransactions(OwnTransactions ownTransactions, StaleReadSettings settings, BeanFactory beans) {
+	public ThreadTransactions(OwnTransactions ownTransactions, StaleReadSettings settings, FenceSettings fenceSettings,
+			ListableBeanFactory beans) {
 		StaleReadReports reports = new StaleReadReports(settings.refuse());
 		this.ownTransactions = ownTransactions;
 		this.ownPersistenceContext = settings.ownPersistenceContext();
 		this.contexts = ThreadResources.JPA_PRESENT ? new PersistenceContexts(settings, reports, beans) : null;
 		this.staleReads = new StaleReadCheck(reports, this.contexts);
 		this.lateWrites = new LateWrites(ownTransactions, () -> this.contexts != null && this.contexts.hasChanges());
-	}
-
-	/**
-	 * Allow fenced locks. Must be called before this object is used.
-	 * @param settings the settings of the fences
-	 * @param beans has the transaction managers
-	 */
-	public void allowFences(FenceSettings settings, ListableBeanFactory beans) {
-		this.fences = new LazyFenceRegistry(settings, beans);
+		this.fences = new LazyFenceRegistry(fenceSettings, beans);
 	}
 
 	LazyFenceRegistry fences() {

@@ -9,9 +9,10 @@ import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.TransactionStatus;
 
 /**
- * Prepares each transaction to keep locks, and releases them at its very end. A
- * transaction of another transaction manager may begin inside it, and hand over its locks
- * when it has completed.
+ * Registers {@link TransactionLocks} with each new transaction, has the fenced locks
+ * checked before the commit, and releases the kept locks after all synchronizations have
+ * run. If a transaction of another transaction manager is still open around it, that
+ * transaction keeps the locks instead.
  * <p>
  * This must be the first listener of its manager. An exception of an earlier one would
  * keep the locks for good.

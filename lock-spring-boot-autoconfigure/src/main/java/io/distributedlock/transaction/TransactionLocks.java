@@ -19,9 +19,11 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * The one record of the current thread's transaction: its {@link State state}, the locks
- * that it keeps, and the actions that await its outcome. No other class asks Spring
- * whether there is a transaction, because Spring's flags disagree after a commit.
+ * A synchronization that holds all that the library knows about the current thread's
+ * transaction: its {@link State state}, the locks that it keeps, and the actions that
+ * await its outcome. No other class asks Spring whether there is a transaction, because
+ * the flags of {@link TransactionSynchronizationManager} contradict each other after a
+ * commit.
  * <p>
  * A lock that is released inside the transaction is kept until the transaction has been
  * committed or rolled back. Otherwise the next holder would read the old data.
@@ -72,7 +74,7 @@ final class TransactionLocks implements TransactionSynchronization {
 	 * The names of the transactions that have begun since this one has completed, or null
 	 * before that. From then on, this record is a resource of the thread.
 	 */
-	private @Nullable Set<String> followers;
+	private @Nullable Set<String> laterTransactions;
 
 	private Map<Object, Object> resourcesAtSuspension = Map.of();
 
@@ -128,7 +130,7 @@ final class TransactionLocks implements TransactionSynchronization {
 			if (resource instanceof TransactionLocks locks) {
 				// The thread may have suspended it, with or without a new transaction
 				boolean suspended = state() == State.EMPTY
-						|| (isOpen() && current().execution != null && current().followers == null);
+						|| (isOpen() && current().execution != null && current().laterTransactions == null);
 				return suspended ? null : locks;
 			}
 		}
@@ -149,9 +151,9 @@ final class TransactionLocks implements TransactionSynchronization {
 	 */
 	static void begun(TransactionExecution transaction) {
 		for (Object resource : ThreadResources.all().values()) {
-			if (resource instanceof TransactionLocks locks && locks.followers != null
+			if (resource instanceof TransactionLocks locks && locks.laterTransactions != null
 					&& transaction.isNewTransaction()) {
-				locks.followers.add(transaction.getTransactionName());
+				locks.laterTransactions.add(transaction.getTransactionName());
 			}
 		}
 	}
@@ -160,7 +162,7 @@ final class TransactionLocks implements TransactionSynchronization {
 	 * Return whether a transaction with a name has begun since this one has completed.
 	 */
 	boolean wasFollowedBy(String name) {
-		return this.followers != null && this.followers.contains(name);
+		return this.laterTransactions != null && this.laterTransactions.contains(name);
 	}
 
 	/**
@@ -352,14 +354,14 @@ final class TransactionLocks implements TransactionSynchronization {
 	 * called.
 	 */
 	private void awaitListeners() {
-		if (this.followers == null && this.execution != null && !this.execution.isCompleted()) {
-			this.followers = new HashSet<>();
+		if (this.laterTransactions == null && this.execution != null && !this.execution.isCompleted()) {
+			this.laterTransactions = new HashSet<>();
 			TransactionSynchronizationManager.bindResource(this.execution, this);
 		}
 	}
 
 	private void releaseIfLast(TransactionSynchronization synchronization) {
-		if (synchronization == this.last && this.followers == null) {
+		if (synchronization == this.last && this.laterTransactions == null) {
 			release();
 		}
 	}

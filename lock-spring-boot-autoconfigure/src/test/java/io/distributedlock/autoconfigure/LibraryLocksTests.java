@@ -86,7 +86,7 @@ class LibraryLocksTests {
 	}
 
 	@Test
-	void longestHoldOfOtherLocksDoesNotShortenThoseOfShedLock() {
+	void maxHoldOfOtherLocksDoesNotShortenThoseOfShedLock() {
 		this.contextRunner.withPropertyValues("distributed-lock.max-hold=10m").run((context) -> {
 			LockConfiguration job = new LockConfiguration(Instant.now(), "job", Duration.ofHours(1), Duration.ZERO);
 			SimpleLock lock = context.getBean(LockProvider.class).lock(job).orElseThrow();

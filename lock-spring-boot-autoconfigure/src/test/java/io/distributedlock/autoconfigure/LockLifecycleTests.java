@@ -168,7 +168,7 @@ class LockLifecycleTests {
 
 	@Test
 	@Tag("full")
-	void startsThoughRedisGivesNoAnswer() throws IOException {
+	void startsThoughRedisGivesNoReply() throws IOException {
 		try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
 			this.contextRunner
 				.withPropertyValues("spring.data.redis.url=redis://127.0.0.1:" + silent.getLocalPort(),

@@ -110,7 +110,7 @@ class PropertyWarningsTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "max-time", "max-age", "period", "redis.timeout" })
-	void neverGuessesTheLongestHold(String written, CapturedOutput output) {
+	void neverGuessesMaxHold(String written, CapturedOutput output) {
 		set("distributed-lock." + written, "10s");
 		PropertyWarnings.report(this.environment);
 		assertThat(output).contains("Unknown property").doesNotContain("max-hold");

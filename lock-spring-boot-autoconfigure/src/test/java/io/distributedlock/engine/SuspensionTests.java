@@ -15,8 +15,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.ControlledStore.Fate;
 import io.distributedlock.store.LeaseRequest;
-import io.distributedlock.transaction.OwnTransactions;
-import io.distributedlock.transaction.ThreadTransactions;
+import io.distributedlock.transaction.PlainTransactions;
 import io.distributedlock.transaction.TransactionPostProcessor;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
@@ -99,7 +98,7 @@ class SuspensionTests {
 		DataSourceTransactionManager transactionManager = new DataSourceTransactionManager(
 				new DriverManagerDataSource("jdbc:h2:mem:suspension"));
 		TransactionPostProcessor guard = new TransactionPostProcessor(true, true,
-				new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
+				PlainTransactions.warningOfStaleReads());
 		guard.postProcessBeforeInitialization(this.template, "locks");
 		guard.postProcessBeforeInitialization(transactionManager, "transactionManager");
 		LockLease lease = this.template.acquire(this.spec);

@@ -77,8 +77,7 @@ class LockHealthIntegrationTests {
 			Health health = health(context);
 			assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(10));
 			assertThat(health.getStatus()).isEqualTo(Status.DOWN);
-			// The question for the details fails at about the time at which the answer is
-			// due
+			// The request for the details fails at about the time when its reply is due
 			assertThat(health.getDetails().toString()).containsAnyOf("The state of the servers is not known.",
 					"evictionPolicy=unknown");
 			redis.resume();
@@ -90,7 +89,7 @@ class LockHealthIntegrationTests {
 	 * On little CPU, or behind a proxy that is just starting.
 	 */
 	@Test
-	void redisIsUpFromTheStartEvenIfItsFirstAnswerIsLate() {
+	void redisIsUpFromTheStartEvenIfItsFirstReplyIsLate() {
 		try (RedisServerProcess redis = RedisServerProcess.start(); FaultProxy proxy = new FaultProxy(redis)) {
 			proxy.freeze();
 			CompletableFuture.runAsync(() -> {
@@ -132,7 +131,7 @@ class LockHealthIntegrationTests {
 	}
 
 	@Test
-	void redisThatRefusesToWriteIsDownAlthoughItAnswers() {
+	void redisThatRefusesToWriteIsDownAlthoughItReplies() {
 		withRedis((context, redis) -> {
 			redis.cli("CONFIG", "SET", "maxmemory", "1");
 			assertThat(health(context).getStatus()).isEqualTo(Status.DOWN);

@@ -76,8 +76,7 @@ abstract class AbstractJpaTests {
 
 	@BeforeEach
 	void connect() {
-		this.locks
-			.setTransactionHooks(new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
+		this.locks.setTransactionHooks(PlainTransactions.warningOfStaleReads());
 	}
 
 	@AfterEach

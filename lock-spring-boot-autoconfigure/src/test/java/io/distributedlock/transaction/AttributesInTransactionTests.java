@@ -81,7 +81,7 @@ class AttributesInTransactionTests {
 
 	@Test
 	@Tag("full")
-	void rollbackAfterTheLongestHoldSaysWhatToChange() {
+	void rollbackAfterMaxHoldSaysWhatToChange() {
 		this.contextRunner.run((context) -> {
 			Mails mails = context.getBean(Mails.class);
 			Runnable outlast = () -> Awaitility.await()

@@ -54,7 +54,7 @@ class CommitGuardTests {
 	@BeforeEach
 	void setUp() {
 		TransactionPostProcessor guard = new TransactionPostProcessor(true, true,
-				new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
+				PlainTransactions.warningOfStaleReads());
 		guard.postProcessBeforeInitialization(this.locks, "locks");
 		guard.postProcessBeforeInitialization(this.transactionManager, "transactionManager");
 		this.database.execute("create table entry (text varchar)");
@@ -68,9 +68,8 @@ class CommitGuardTests {
 
 	@Test
 	void seesBeansBeforeAllOtherPostProcessors() {
-		assertThat(new TransactionPostProcessor(true, true,
-				new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false))
-			.getOrder()).isEqualTo(Ordered.HIGHEST_PRECEDENCE);
+		assertThat(new TransactionPostProcessor(true, true, PlainTransactions.warningOfStaleReads()).getOrder())
+			.isEqualTo(Ordered.HIGHEST_PRECEDENCE);
 	}
 
 	@Test

@@ -33,7 +33,7 @@ class LockTokenTransactionTests extends AbstractJpaTests {
 	@BeforeEach
 	void guardCommits() {
 		TransactionPostProcessor guard = new TransactionPostProcessor(true, true,
-				new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
+				PlainTransactions.warningOfStaleReads());
 		guard.postProcessBeforeInitialization(this.locks, "locks");
 		guard.postProcessBeforeInitialization(this.transaction.getTransactionManager(), "transactionManager");
 	}

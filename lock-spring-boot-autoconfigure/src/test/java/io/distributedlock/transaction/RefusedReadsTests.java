@@ -52,8 +52,7 @@ class RefusedReadsTests extends AbstractJpaTests {
 
 	@BeforeEach
 	void refuse() {
-		this.locks
-			.setTransactionHooks(new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, true));
+		this.locks.setTransactionHooks(PlainTransactions.refusingStaleReads());
 		commit("""
 				delete from Player; delete from Coach;
 				merge into Team (id) values (1);

@@ -187,8 +187,7 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 
 	@Test
 	void warnsOfACollectionThatStaysOldBecauseTheCallerHasChangedIt(CapturedOutput output) {
-		this.locks
-			.setTransactionHooks(new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, true));
+		this.locks.setTransactionHooks(PlainTransactions.refusingStaleReads());
 		after(ADD_SEAT, () -> {
 			inLock(() -> course().seats.clear());
 			locked("another", this::course);

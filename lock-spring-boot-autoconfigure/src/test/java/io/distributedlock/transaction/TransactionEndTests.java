@@ -39,7 +39,7 @@ class TransactionEndTests {
 	private final LockTemplate locks = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
 
 	private final TransactionPostProcessor processor = new TransactionPostProcessor(true, false,
-			new ThreadTransactions(new OwnTransactions(() -> false, () -> null), false, false));
+			PlainTransactions.warningOfStaleReads());
 
 	private final Transactions manager = new Transactions();
 

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The limit for locks on a quorum of nodes: what {@link BareClient} does, on all nodes at
- * the same time, returning as soon as a majority has answered. No waiting, no renewal, no
- * fencing token, and no second look at nodes that have answered late.
+ * the same time, returning as soon as a majority has replied. No waiting, no renewal, no
+ * fencing token, and no second look at nodes that have replied late.
  */
 final class BareQuorumClient implements LockClient {
 
@@ -86,17 +86,17 @@ final class BareQuorumClient implements LockClient {
 
 	/**
 	 * Ask all nodes at once.
-	 * @return whether a majority answers yes
+	 * @return whether a majority replies yes
 	 */
-	private <T> boolean ask(Function<RedisAsyncCommands<String, String>, CompletionStage<T>> question, Predicate<T> yes)
+	private <T> boolean ask(Function<RedisAsyncCommands<String, String>, CompletionStage<T>> request, Predicate<T> yes)
 			throws Exception {
 		int majority = this.connections.size() / 2 + 1;
 		CompletableFuture<Boolean> result = new CompletableFuture<>();
 		AtomicInteger yesses = new AtomicInteger();
 		AtomicInteger others = new AtomicInteger();
 		for (StatefulRedisConnection<String, String> connection : this.connections) {
-			question.apply(connection.async()).whenComplete((answer, failure) -> {
-				if (failure == null && yes.test(answer)) {
+			request.apply(connection.async()).whenComplete((reply, failure) -> {
+				if (failure == null && yes.test(reply)) {
 					if (yesses.incrementAndGet() == majority) {
 						result.complete(true);
 					}

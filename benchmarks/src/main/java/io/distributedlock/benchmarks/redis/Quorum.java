@@ -40,7 +40,7 @@ public final class Quorum implements AutoCloseable {
 	}
 
 	/**
-	 * Make nodes hang: they keep their connections, but answer nothing.
+	 * Make nodes hang: they keep their connections, but do not reply.
 	 * @param count how many
 	 * @throws IOException if that failed
 	 * @throws InterruptedException if interrupted

@@ -265,7 +265,7 @@ public final class RedisServer implements AutoCloseable {
 
 	/**
 	 * Let the process go on, or start a new one without data if it has ended, and wait
-	 * until it answers.
+	 * until it replies.
 	 */
 	void heal() throws IOException, InterruptedException {
 		if (this.process.isAlive()) {

@@ -7,7 +7,7 @@ import java.io.StringWriter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The answer of a worker to a task.
+ * The reply of a worker to a task.
  *
  * @param result the result of the task, or null if it failed
  * @param failure why it failed, or null

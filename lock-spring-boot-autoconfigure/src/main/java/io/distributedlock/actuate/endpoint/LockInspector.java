@@ -225,9 +225,9 @@ public final class LockInspector {
 				fenced ? state.fencingToken() : null, state.waiting(), owners(state.waiters()), owners(state.others()));
 	}
 
-	private static List<LockDescriptors.Owner> owners(List<String> tokens) {
-		return tokens.stream()
-			.map((token) -> LockTemplate.describe(token, null))
+	private static List<LockDescriptors.Owner> owners(List<String> ownerIds) {
+		return ownerIds.stream()
+			.map((ownerId) -> LockTemplate.describe(ownerId, null))
 			.filter(Objects::nonNull)
 			.map(LockInspector::owner)
 			.toList();

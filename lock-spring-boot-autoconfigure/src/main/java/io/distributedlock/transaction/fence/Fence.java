@@ -14,7 +14,8 @@ import io.distributedlock.LockedSection;
 import org.aopalliance.intercept.MethodInvocation;
 
 /**
- * One holder of a fenced lock.
+ * Identifies one holder of a fenced lock, and the row of the table
+ * {@code distributed_lock_fence} that must name this holder at each commit.
  *
  * @param key the whole key of the lock
  * @param id the primary key of its row. A hash, so that neither the length of the key nor

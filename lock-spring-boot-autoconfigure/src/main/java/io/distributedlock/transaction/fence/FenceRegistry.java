@@ -29,8 +29,10 @@ import org.springframework.transaction.TransactionStatus;
 import org.springframework.util.ClassUtils;
 
 /**
- * The fenced locks of each thread, and the transaction managers that check them. Created
- * for the first fenced lock, so that other applications pay nothing.
+ * Records the fenced locks that each thread holds. It writes each new holder to the
+ * database of every fenced transaction manager, and checks before each commit that no
+ * later holder has replaced it there. It is created for the first fenced lock, so that
+ * other applications pay nothing.
  *
  * @since 0.1.0
  * @hidden
@@ -60,7 +62,8 @@ public final class FenceRegistry {
 	 * @param reportsCommits whether a manager reports its transactions to this object
 	 * @throws IllegalStateException if there is none, or one cannot be fenced
 	 */
-	public FenceRegistry(String key, FenceSettings settings, ListableBeanFactory beans, Predicate<Object> reportsCommits) {
+	public FenceRegistry(String key, FenceSettings settings, ListableBeanFactory beans,
+			Predicate<Object> reportsCommits) {
 		this.keyPrefix = settings.keyPrefix();
 		List<String> all = List.of(beans.getBeanNamesForType(PlatformTransactionManager.class));
 		if (all.isEmpty()) {

@@ -16,7 +16,8 @@ import org.springframework.jdbc.datasource.init.ScriptException;
 import org.springframework.jdbc.datasource.init.ScriptUtils;
 
 /**
- * The statements on the table of one data source.
+ * Runs the SQL statements on the table {@code distributed_lock_fence} of one data source.
+ * They announce a holder, check it before a commit, and delete unused rows.
  */
 final class FenceTable {
 
@@ -105,8 +106,8 @@ final class FenceTable {
 		if (other == null) {
 			return false;
 		}
-		// Either a successor was here first, or the tokens have gone back. If the store
-		// still confirms this lease, the holder that was just read is a former one.
+		// Either a successor was here first, or the fencing tokens have gone back. If the
+		// store still confirms this lease, the holder that was just read is a former one.
 		confirmation.run();
 		return update(connection, replace + "holder = ?", fence.holder(), fence.token(), fence.id(), other) > 0;
 	}

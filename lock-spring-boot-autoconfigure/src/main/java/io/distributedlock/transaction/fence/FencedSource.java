@@ -30,16 +30,13 @@ import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionStatus;
-import org.springframework.util.ClassUtils;
 
 /**
- * The data source of one transaction manager: finds the connections on which holders
- * announce themselves and are checked.
+ * The data source of a transaction manager whose commits are fenced. It chooses the JDBC
+ * connection on which the {@link FenceTable} announces or checks a holder, and translates
+ * the failures.
  */
 final class FencedSource {
-
-	private static final boolean HIBERNATE_PRESENT = ThreadResources.JPA_PRESENT
-			&& ClassUtils.isPresent("org.hibernate.Session", FencedSource.class.getClassLoader());
 
 	private final String name;
 
@@ -70,7 +67,7 @@ final class FencedSource {
 	 * Return whether a transaction gives up its connection before it can be checked.
 	 */
 	boolean returnsConnectionsEarly() {
-		return HIBERNATE_PRESENT && Jpa.returnsConnectionsEarly(this.manager);
+		return ThreadResources.HIBERNATE_PRESENT && Jpa.returnsConnectionsEarly(this.manager);
 	}
 
 	/**
@@ -90,7 +87,7 @@ final class FencedSource {
 	void announce(Fence fence, LockLease lease) {
 		// A request that waited for a second connection could stall the pool. But the
 		// connection of a transaction is not idle, even after its commit.
-		Connection ofRequest = (HIBERNATE_PRESENT && ThreadResources.get(this.source) == null)
+		Connection ofRequest = (ThreadResources.HIBERNATE_PRESENT && ThreadResources.get(this.source) == null)
 				? Jpa.idleConnection(this.manager) : null;
 		try {
 			if (ofRequest != null) {
@@ -150,7 +147,7 @@ final class FencedSource {
 		}
 		// The rows must not be locked during the flush, which runs code of the
 		// application
-		HibernateContext context = HIBERNATE_PRESENT ? Jpa.context(this.manager) : null;
+		HibernateContext context = ThreadResources.HIBERNATE_PRESENT ? Jpa.context(this.manager) : null;
 		if (context != null) {
 			context.afterFlushOfCommit(() -> {
 				try {
@@ -254,8 +251,7 @@ final class FencedSource {
 		}
 
 		static @Nullable HibernateContext context(Object manager) {
-			EntityManager entityManager = ThreadResources.Jpa.entityManagerOf(manager);
-			return (entityManager != null) ? HibernateContext.of(entityManager) : null;
+			return HibernateContext.of(ThreadResources.Jpa.entityManagerOf(manager));
 		}
 
 		static @Nullable Connection idleConnection(Object manager) {

@@ -12,26 +12,21 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Lets the database end the session of a holder that stalls between its check and its
- * commit, where it has locked the row that its successor needs. A shorter limit of the
- * session stays in force. MySQL and H2 have no limit for idle transactions.
+ * Sets the database's timeout for idle transactions before a commit. The check of a fence
+ * locks the row that the next holder needs, so the database must end the session of a
+ * holder that stalls between the check and the commit. A shorter timeout of the session
+ * stays in force. MySQL and H2 have no such timeout.
+ *
+ * @param database the kind of the database
+ * @param seconds how long the holder may stall
  */
-final class StallLimit {
+record StallLimit(Database database, long seconds) {
 
 	private static final Log logger = LogFactory.getLog(StallLimit.class);
 
 	private static final String SETTING = "@@session.idle_transaction_timeout";
 
 	private static final String SAVED = "@distributed_lock_idle";
-
-	private final Database database;
-
-	private final long seconds;
-
-	StallLimit(Database database, long seconds) {
-		this.database = database;
-		this.seconds = seconds;
-	}
 
 	/**
 	 * Return what to append to the columns of the check. PostgreSQL sets the limit there,

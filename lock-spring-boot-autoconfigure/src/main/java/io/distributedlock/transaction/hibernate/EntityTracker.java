@@ -11,9 +11,10 @@ import org.hibernate.engine.spi.SessionImplementor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The entities of a session, each with the time at which it was read. The clock counts
- * the locks of the session. All entities are listed before it ticks, so one that is not
- * listed was read after the latest lock.
+ * Records for each entity of a session whether it was read before or after a lock. Time
+ * is measured by a logical clock that counts the locks of the session. All entities are
+ * listed before the clock advances, so an entity that is not listed was read after the
+ * latest lock.
  */
 final class EntityTracker {
 

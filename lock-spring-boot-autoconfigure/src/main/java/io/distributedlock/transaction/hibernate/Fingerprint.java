@@ -13,8 +13,9 @@ import org.hibernate.type.Type;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells whether an entity or a value has changed since it was last looked at. This runs
- * for all entities with each lock, so it copies only what has changed.
+ * A copy of the state of an entity or a value, which shows whether it has changed since
+ * the last comparison. Each lock compares all entities, so only what has changed is
+ * copied again.
  */
 final class Fingerprint {
 

@@ -19,7 +19,8 @@ import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A persistence context of Hibernate, as the other packages see it.
+ * Wraps a Hibernate session, so that other packages can use it without depending on
+ * Hibernate's types.
  *
  * @since 0.1.0
  * @hidden
@@ -39,12 +40,12 @@ public final class HibernateContext {
 
 	/**
 	 * Return the context of an entity manager.
-	 * @param entityManager an open entity manager
-	 * @return its context, or null if it has another provider
+	 * @param entityManager an open entity manager, or null
+	 * @return its context, or null if it is null or has another provider
 	 */
-	public static @Nullable HibernateContext of(EntityManager entityManager) {
-		return (entityManager.getDelegate() instanceof SessionImplementor session) ? new HibernateContext(session)
-				: null;
+	public static @Nullable HibernateContext of(@Nullable EntityManager entityManager) {
+		return (entityManager != null && entityManager.getDelegate() instanceof SessionImplementor session)
+				? new HibernateContext(session) : null;
 	}
 
 	/**

@@ -10,7 +10,9 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Fails the writes that a refresh could not make safe, and those that it made unsafe.
+ * Fails a flush that would lose an update. Either the write is based on outdated data and
+ * would undo another writer's change, or the application has changed a value that a
+ * reload had already replaced.
  */
 final class LostUpdateGuard {
 

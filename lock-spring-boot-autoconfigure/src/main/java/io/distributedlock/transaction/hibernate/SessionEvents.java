@@ -24,8 +24,9 @@ import org.springframework.util.ConcurrentReferenceHashMap;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Passes the events of a session factory on to those of its sessions that have seen a
- * lock. It joins the factory with the first of them.
+ * A Hibernate event listener that passes the events of a session to its
+ * {@link TrackedSession}, if it has one. It is registered with a session factory when the
+ * first of its sessions is tracked.
  * <p>
  * It does not listen to {@code PRE_DELETE}: with any such listener, Hibernate loads each
  * proxy that it deletes, in all sessions.

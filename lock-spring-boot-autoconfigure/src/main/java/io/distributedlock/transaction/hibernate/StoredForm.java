@@ -42,7 +42,7 @@ import org.springframework.util.ConcurrentReferenceHashMap;
  *
  * @param session has the connection
  * @param table the table of all columns, or null if each mapping names its own
- * @param inDoubt the answer for values that cannot be compared
+ * @param inDoubt the result for values that cannot be compared
  */
 record StoredForm(SessionImplementor session, @Nullable String table, boolean inDoubt) {
 

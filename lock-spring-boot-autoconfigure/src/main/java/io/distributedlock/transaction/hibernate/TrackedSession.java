@@ -20,8 +20,9 @@ import org.hibernate.resource.transaction.spi.TransactionStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A session that has seen a lock. Knows which locked code is running, and reacts to what
- * that code does with entities from before its lock.
+ * Tracks a Hibernate session during which a lock was acquired. It knows which locked code
+ * is running, and reacts when that code reads or writes an entity that was loaded before
+ * its lock.
  * <p>
  * Hibernate does not report an assignment to an entity. So the entities are compared in
  * memory wherever locked code begins or ends, and before a flush.

@@ -22,9 +22,10 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Shows a session the results of the queries that locked code creates. Hibernate has no
- * event for a row whose entity it has already, and ignores its columns. So the entity
- * manager that Spring has bound to the thread gets a proxy, and so do these queries.
+ * Intercepts the queries that locked code creates, so that the entities in their results
+ * can be refreshed. If the session already has the entity of a row, Hibernate ignores the
+ * columns and fires no event. So the entity manager that Spring has bound to the thread
+ * is wrapped in a proxy, and so are these queries.
  */
 final class WatchedQueries implements InvocationHandler {
 

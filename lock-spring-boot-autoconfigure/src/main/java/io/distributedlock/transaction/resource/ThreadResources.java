@@ -30,6 +30,11 @@ public final class ThreadResources {
 	public static final boolean JPA_PRESENT = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
 			&& isPresent("jakarta.persistence.EntityManager");
 
+	/**
+	 * Whether JPA may be used, and Hibernate is present.
+	 */
+	public static final boolean HIBERNATE_PRESENT = JPA_PRESENT && isPresent("org.hibernate.Session");
+
 	private ThreadResources() {
 	}
 
