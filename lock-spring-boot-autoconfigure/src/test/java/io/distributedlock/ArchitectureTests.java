@@ -128,8 +128,8 @@ class ArchitectureTests {
 
 	@ArchTest
 	static void eachPartOfTheEngineUsesOnlyThoseAfterIt(JavaClasses classes) {
-		List<String> parts = List.of("LockTemplate", "LockEngine", "WaitManager", "LeaseManager", "LeaseWatch", "QueueRegistry",
-				"ContenderManager");
+		List<String> parts = List.of("LockTemplate", "LockEngine", "WaitCoordinator", "LeaseOperations", "LeaseWatch",
+				"QueueRegistry", "RequestDispatcher");
 		for (int i = 1; i < parts.size(); i++) {
 			noClasses().that()
 				.haveSimpleName(parts.get(i))

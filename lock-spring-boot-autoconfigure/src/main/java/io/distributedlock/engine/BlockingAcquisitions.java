@@ -99,7 +99,7 @@ final class BlockingAcquisitions {
 	 * Enter the lock that a token holds.
 	 */
 	LockLease acquire(LockSpec wanted, LockToken token) {
-		LockTokenManager tokens = this.lifecycle.engine(wanted).tokens();
+		LockTokenExchange tokens = this.lifecycle.engine(wanted).tokens();
 		LockSpec spec = tokens.lockOf(wanted, token);
 		if (tokens.isUsedHere(spec, token)) {
 			return Objects.requireNonNull(acquire(spec.withMinHold(null), true));

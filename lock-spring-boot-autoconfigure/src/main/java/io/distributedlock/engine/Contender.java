@@ -16,7 +16,7 @@ import org.springframework.util.Assert;
 
 /**
  * The state of one owner ID that contends for a lock in the store: the last request, the
- * last reply, and when to ask again. The {@link ContenderManager} sends the requests.
+ * last reply, and when to ask again. The {@link RequestDispatcher} sends the requests.
  */
 final class Contender {
 

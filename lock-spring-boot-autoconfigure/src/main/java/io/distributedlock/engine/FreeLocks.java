@@ -23,13 +23,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class FreeLocks {
 
-	private final WaitManager waits;
+	private final WaitCoordinator waits;
 
 	private final EngineServices services;
 
 	private final Executor completions;
 
-	FreeLocks(EngineServices services, WaitManager waits) {
+	FreeLocks(EngineServices services, WaitCoordinator waits) {
 		this.services = services;
 		this.waits = waits;
 		this.completions = services.completions();

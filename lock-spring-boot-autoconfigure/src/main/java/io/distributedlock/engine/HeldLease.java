@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a lease: who holds it, and whether it was released, passed on or lost. The
- * {@link LeaseManager} extends and releases it, and the {@link LeaseWatch} renews it.
+ * {@link LeaseOperations} extends and releases it, and the {@link LeaseWatch} renews it.
  * <p>
  * {@link RenewableLease} has its validity and the schedule of its renewal, and
  * {@link ReentrantLease} its entries and its thread. There may be hundreds of thousands
@@ -88,8 +88,8 @@ final class HeldLease extends RenewableLease implements LockHold {
 	private volatile int told;
 
 	/**
-	 * End of the time set by {@link LeaseManager#keepFor}. The store keeps the lock until
-	 * then, even if it is released earlier.
+	 * End of the time set by {@link LeaseOperations#keepFor}. The store keeps the lock
+	 * until then, even if it is released earlier.
 	 */
 	private volatile long keptUntil;
 

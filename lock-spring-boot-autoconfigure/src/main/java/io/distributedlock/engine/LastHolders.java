@@ -34,9 +34,9 @@ final class LastHolders {
 
 	private final LeaseWatch watch;
 
-	private final WaitManager waits;
+	private final WaitCoordinator waits;
 
-	LastHolders(QueueRegistry queues, LeaseWatch watch, WaitManager waits) {
+	LastHolders(QueueRegistry queues, LeaseWatch watch, WaitCoordinator waits) {
 		this.queues = queues;
 		this.watch = watch;
 		this.waits = waits;

@@ -40,7 +40,7 @@ final class LeaseHandle extends ThreadBoundLease {
 
 	private final HeldLease lease;
 
-	private final LeaseManager leases;
+	private final LeaseOperations leases;
 
 	private volatile int state;
 
@@ -64,7 +64,7 @@ final class LeaseHandle extends ThreadBoundLease {
 
 	private volatile ReleaseOutcome outcome = ReleaseOutcome.UNCONFIRMED;
 
-	private LeaseHandle(HeldLease lease, LeaseManager leases, int state) {
+	private LeaseHandle(HeldLease lease, LeaseOperations leases, int state) {
 		this.lease = lease;
 		this.leases = leases;
 		this.state = state;
@@ -74,7 +74,7 @@ final class LeaseHandle extends ThreadBoundLease {
 	 * Create an entry that is attached to the current thread, which owns the lease, and
 	 * make it the current lease of the thread.
 	 */
-	static LeaseHandle attached(HeldLease lease, LeaseManager leases, OnLost onLost) {
+	static LeaseHandle attached(HeldLease lease, LeaseOperations leases, OnLost onLost) {
 		LeaseHandle handle = new LeaseHandle(lease, leases, ATTACHED);
 		handle.enter();
 		if (onLost == OnLost.INTERRUPT) {
@@ -88,7 +88,7 @@ final class LeaseHandle extends ThreadBoundLease {
 	/**
 	 * Create an entry that is attached to no thread.
 	 */
-	static LeaseHandle detached(HeldLease lease, LeaseManager leases) {
+	static LeaseHandle detached(HeldLease lease, LeaseOperations leases) {
 		return new LeaseHandle(lease, leases, DETACHED);
 	}
 

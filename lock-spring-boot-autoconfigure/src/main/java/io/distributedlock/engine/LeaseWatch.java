@@ -73,7 +73,7 @@ final class LeaseWatch {
 
 	private final QueueRegistry queues;
 
-	private final ContenderManager contenders;
+	private final RequestDispatcher contenders;
 
 	private final LockClock clock;
 
@@ -91,7 +91,7 @@ final class LeaseWatch {
 	private volatile boolean failing;
 
 	LeaseWatch(EngineServices services, BackgroundReleases releases, QueueRegistry queues,
-			ContenderManager contenders) {
+			RequestDispatcher contenders) {
 		this.services = services;
 		this.releases = releases;
 		this.queues = queues;

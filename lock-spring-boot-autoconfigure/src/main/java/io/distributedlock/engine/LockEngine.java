@@ -46,15 +46,15 @@ final class LockEngine implements StoreListener {
 
 	private final BackgroundReleases backgroundReleases;
 
-	private final ContenderManager contenders;
+	private final RequestDispatcher contenders;
 
 	private final QueueRegistry queues;
 
 	private final LeaseWatch watch;
 
-	private final LeaseManager leases;
+	private final LeaseOperations leases;
 
-	private final WaitManager waits;
+	private final WaitCoordinator waits;
 
 	private final Watchers watchers = new Watchers();
 
@@ -68,7 +68,7 @@ final class LockEngine implements StoreListener {
 
 	private final FreeLocks freeLocks;
 
-	private final LockTokenManager tokens;
+	private final LockTokenExchange tokens;
 
 	/**
 	 * Create an engine.
@@ -88,10 +88,10 @@ final class LockEngine implements StoreListener {
 		this.services = new EngineServices(store, settings, clock, this.timer, new AsyncDeadlines(this.timer, clock),
 				completions, ownerIds, notifier, health, warnings);
 		this.backgroundReleases = new BackgroundReleases(this.services);
-		this.contenders = new ContenderManager(this.services, this.backgroundReleases, this::waits);
+		this.contenders = new RequestDispatcher(this.services, this.backgroundReleases, this::waits);
 		this.queues = new QueueRegistry(this.contenders, clock, settings.localHandovers(), this.watchers);
 		this.watch = new LeaseWatch(this.services, this.backgroundReleases, this.queues, this.contenders);
-		this.leases = new LeaseManager(this.services, this.queues, this.watch, this.backgroundReleases, threadLeases,
+		this.leases = new LeaseOperations(this.services, this.queues, this.watch, this.backgroundReleases, threadLeases,
 				transactionHooks, pendingWrites, (entry, ttl, label) -> tokens().create(entry, ttl, label));
 		this.view = new EngineView(this.services, this.queues, this.watch, threadLeases);
 		CallerNotes notes = new CallerNotes(this.view, store.notes(), this.timer);
@@ -105,9 +105,9 @@ final class LockEngine implements StoreListener {
 		if (transactionHooks instanceof ThreadConnections connections) {
 			this.watchers.add(new PoolStalls(this.view, connections, warnings));
 		}
-		this.waits = new WaitManager(this.services, this.queues, this.contenders, this.leases, this.watch,
+		this.waits = new WaitCoordinator(this.services, this.queues, this.contenders, this.leases, this.watch,
 				this.watchers);
-		this.tokens = new LockTokenManager(this.services, threadLeases, transactionHooks, this.backgroundReleases,
+		this.tokens = new LockTokenExchange(this.services, threadLeases, transactionHooks, this.backgroundReleases,
 				this.watch, this.waits);
 		this.reentrancy = new Reentrancy(threadLeases, this.leases, clock);
 		this.lastHolders = new LastHolders(this.queues, this.watch, this.waits);
@@ -220,7 +220,7 @@ final class LockEngine implements StoreListener {
 		return this.watch;
 	}
 
-	LeaseManager leases() {
+	LeaseOperations leases() {
 		return this.leases;
 	}
 
@@ -228,7 +228,7 @@ final class LockEngine implements StoreListener {
 		return this.freeLocks;
 	}
 
-	LockTokenManager tokens() {
+	LockTokenExchange tokens() {
 		return this.tokens;
 	}
 
@@ -254,7 +254,7 @@ final class LockEngine implements StoreListener {
 				holder.heldForAt(this.services.clock().nanoTime()), waiter.refusal() == null) : null;
 	}
 
-	WaitManager waits() {
+	WaitCoordinator waits() {
 		return this.waits;
 	}
 

@@ -41,11 +41,11 @@ final class OverdueWaits {
 
 	private final QueueRegistry queues;
 
-	private final ContenderManager contenders;
+	private final RequestDispatcher contenders;
 
 	private final StoreHealth health;
 
-	OverdueWaits(EngineServices services, QueueRegistry queues, ContenderManager contenders) {
+	OverdueWaits(EngineServices services, QueueRegistry queues, RequestDispatcher contenders) {
 		this.services = services;
 		this.clock = services.clock();
 		this.queues = queues;

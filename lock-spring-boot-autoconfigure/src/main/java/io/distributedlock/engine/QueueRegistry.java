@@ -35,7 +35,7 @@ final class QueueRegistry {
 
 	private final List<Map<QueueKey, LocalQueue>> parts = new ArrayList<>(PARTS);
 
-	private final ContenderManager contenders;
+	private final RequestDispatcher contenders;
 
 	private final LockClock clock;
 
@@ -47,7 +47,7 @@ final class QueueRegistry {
 
 	private volatile boolean closed;
 
-	QueueRegistry(ContenderManager contenders, LockClock clock, int localHandovers, Watchers watchers) {
+	QueueRegistry(RequestDispatcher contenders, LockClock clock, int localHandovers, Watchers watchers) {
 		this.newQueue = (key) -> new LocalQueue(watchers);
 		this.contenders = contenders;
 		this.clock = clock;

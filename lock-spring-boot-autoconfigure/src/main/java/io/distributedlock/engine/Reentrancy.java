@@ -19,11 +19,11 @@ final class Reentrancy {
 
 	private final ThreadLeases threadLeases;
 
-	private final LeaseManager leases;
+	private final LeaseOperations leases;
 
 	private final LockClock clock;
 
-	Reentrancy(ThreadLeases threadLeases, LeaseManager leases, LockClock clock) {
+	Reentrancy(ThreadLeases threadLeases, LeaseOperations leases, LockClock clock) {
 		this.threadLeases = threadLeases;
 		this.leases = leases;
 		this.clock = clock;

@@ -10,25 +10,25 @@
  * <b>A contended lock</b> passes through ten classes:
  * <ol>
  * <li><b>Queue up.</b> {@code LockTemplate} is the public entry. Unless the thread holds
- * the lock already and re-enters it, the {@code WaitManager} puts a {@code Waiter} into
- * the {@code LocalQueue} of the lock, and blocks the thread or returns a future.
+ * the lock already and re-enters it, the {@code WaitCoordinator} puts a {@code Waiter}
+ * into the {@code LocalQueue} of the lock, and blocks the thread or returns a future.
  * <li><b>Request.</b> Unless a thread of this JVM holds the lock, the first waiter gets a
- * {@code Contender}, and the {@code ContenderManager} sends its request to the store. If
+ * {@code Contender}, and the {@code RequestDispatcher} sends its request to the store. If
  * the lock is busy, the store queues the owner ID.
  * <li><b>Wait.</b> When it is the owner's turn, the store sends a <em>hint</em>, and the
- * {@code ContenderManager} repeats the request. It also does so at intervals, because a
+ * {@code RequestDispatcher} repeats the request. It also does so at intervals, because a
  * hint may be lost. Only a reply grants the lock. When the wait time is over, the reply
  * to a last request decides.
- * <li><b>Hold.</b> The grant becomes a {@code HeldLease}, which the {@code WaitManager}
- * gives to the waiter. The caller gets a {@code LeaseHandle}, one for each time that it
- * enters the lease.
+ * <li><b>Hold.</b> The grant becomes a {@code HeldLease}, which the
+ * {@code WaitCoordinator} gives to the waiter. The caller gets a {@code LeaseHandle}, one
+ * for each time that it enters the lease.
  * <li><b>Renew.</b> The {@code LeaseWatch} renews the lease at every third of its
  * {@code ttl}. It declares the lease lost if the store names another holder or none, or
  * if no renewal is confirmed in time.
- * <li><b>Release.</b> When the last handle is released, the {@code LeaseManager} passes
- * the lease on to the next waiter of the {@code LocalQueue}, without a request. If nobody
- * waits there, the lock is fair, or the limits of {@code local-handovers} are reached, it
- * releases the lock in the store, which sends a hint to the next owner.
+ * <li><b>Release.</b> When the last handle is released, the {@code LeaseOperations}
+ * passes the lease on to the next waiter of the {@code LocalQueue}, without a request. If
+ * nobody waits there, the lock is fair, or the limits of {@code local-handovers} are
+ * reached, it releases the lock in the store, which sends a hint to the next owner.
  * </ol>
  * <p>
  * <b>Threads.</b> The engine has one timer thread, and none for a lock. Replies arrive on
@@ -38,8 +38,8 @@
  * <p>
  * <b>Wiring.</b> A {@code LockEngine} is created for each run from start to stop. It
  * connects five parts, which share the {@code EngineServices}. Each part uses only those
- * after it: {@code WaitManager}, {@code LeaseManager}, {@code LeaseWatch},
- * {@code QueueRegistry} (all local queues) and {@code ContenderManager}.
+ * after it: {@code WaitCoordinator}, {@code LeaseOperations}, {@code LeaseWatch},
+ * {@code QueueRegistry} (all local queues) and {@code RequestDispatcher}.
  * <p>
  * <b>The other classes serve special cases:</b>
  * <ul>
@@ -47,8 +47,8 @@
  * <li>{@code OverdueWaits} ends a wait whose time is over. {@code Refusals} and
  * {@code HeapLimits} turn callers away when too many wait.
  * <li>{@code FreeLocks} requests many locks in one round trip.
- * <li>{@code LockTokenManager} turns a lease into a lock token, and each use of it into a
- * lease.
+ * <li>{@code LockTokenExchange} turns a lease into a lock token, and each use of it into
+ * a lease.
  * <li>When the store is slow or down, a {@code Backlog} holds requests back,
  * {@code BackgroundReleases} repeats releases, and {@code StoreHealth} tells an outage
  * from a short failure.

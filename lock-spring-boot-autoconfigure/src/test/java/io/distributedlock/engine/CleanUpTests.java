@@ -289,7 +289,7 @@ class CleanUpTests {
 
 	@Test
 	void grantIsReleasedIfItsWaiterWithdraws() {
-		WaitManager waits = engine().waits();
+		WaitCoordinator waits = engine().waits();
 		Waiter waiter = waits.request(SPEC, null);
 		assertThat(this.store.holder("k")).isNotNull();
 		waits.withdraw(waiter);

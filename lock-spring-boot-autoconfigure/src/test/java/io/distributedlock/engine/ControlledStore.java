@@ -165,7 +165,7 @@ final class ControlledStore implements LockStore {
 		try {
 			CompletionStage<List<RenewReply>> reply = apply(this.renew, () -> this.locks.renew(requests));
 			return reply.thenApply((replies) -> replies.stream()
-				.map((reply) -> this.unsureOfRenewal ? RenewReply.UNKNOWN : reply)
+				.map((renewed) -> this.unsureOfRenewal ? RenewReply.UNKNOWN : renewed)
 				.toList());
 		}
 		finally {

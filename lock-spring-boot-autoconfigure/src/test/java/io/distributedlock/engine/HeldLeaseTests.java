@@ -106,7 +106,7 @@ class HeldLeaseTests {
 
 	@Test
 	void failedReactionDoesNotStopTheOthers() {
-		LeaseHandle hold = LeaseHandle.detached(this.lease, mock(LeaseManager.class));
+		LeaseHandle hold = LeaseHandle.detached(this.lease, mock(LeaseOperations.class));
 		List<String> reactions = new ArrayList<>();
 		this.lease.react(hold, () -> {
 			throw new IllegalStateException("broken");

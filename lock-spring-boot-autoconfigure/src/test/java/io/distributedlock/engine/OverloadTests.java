@@ -127,7 +127,7 @@ class OverloadTests {
 	@Tag("full")
 	void longBacklogRefusesCallersWithLittleTimeUntilItIsGone() {
 		this.store.acquire = Fate.DELAY_REPLY;
-		List<CompletableFuture<LockLease>> burst = call(ROOM + ContenderManager.LONG_BACKLOG + 10);
+		List<CompletableFuture<LockLease>> burst = call(ROOM + RequestDispatcher.LONG_BACKLOG + 10);
 		assertThat(burst).noneMatch(CompletableFuture::isDone);
 		advance(500);
 		assertThat(this.locks.acquireAsync(OTHER.withWaitTime(Duration.ofSeconds(1)))).failsWithin(Duration.ZERO)

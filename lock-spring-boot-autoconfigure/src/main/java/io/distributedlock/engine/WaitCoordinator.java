@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * {@link LocalQueue}, whose {@link Contender} asks the store. The wait ends when:
  * <ul>
  * <li>the store has {@link #granted} the lock, or another thread of this JVM passes its
- * lease on in {@link LeaseManager};
+ * lease on in {@link LeaseOperations};
  * <li>the wait time is over, which is the {@code waitTime} of the lock or else
  * {@code distributed-lock.wait-time}, 5 seconds by default. {@link OverdueWaits} decides
  * how it ends;
@@ -43,9 +43,9 @@ import org.jspecify.annotations.Nullable;
  * Several of these may happen at once. The first thread to {@link Waiter#claim claim} the
  * waiter decides.
  */
-final class WaitManager implements ContenderManager.Listener {
+final class WaitCoordinator implements RequestDispatcher.Listener {
 
-	private static final Log logger = LogFactory.getLog(WaitManager.class);
+	private static final Log logger = LogFactory.getLog(WaitCoordinator.class);
 
 	/**
 	 * The delay before the {@link WaitWatcher}s are notified of a caller that is alone in
@@ -63,13 +63,13 @@ final class WaitManager implements ContenderManager.Listener {
 
 	private final QueueRegistry queues;
 
-	private final ContenderManager contenders;
+	private final RequestDispatcher contenders;
 
 	private final OverdueWaits overdue;
 
 	private final Refusals refusals;
 
-	private final LeaseManager leases;
+	private final LeaseOperations leases;
 
 	private final LeaseWatch watch;
 
@@ -85,7 +85,7 @@ final class WaitManager implements ContenderManager.Listener {
 
 	private final AtomicInteger ownQueues = new AtomicInteger();
 
-	WaitManager(EngineServices services, QueueRegistry queues, ContenderManager contenders, LeaseManager leases,
+	WaitCoordinator(EngineServices services, QueueRegistry queues, RequestDispatcher contenders, LeaseOperations leases,
 			LeaseWatch watch, Watchers watchers) {
 		this.services = services;
 		this.clock = services.clock();

@@ -41,7 +41,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
 @Tag("boot-neutral")
-class LeaseManagerTests {
+class LeaseOperationsTests {
 
 	private static final LeaseRequest OTHER = new LeaseRequest("k", "other@host/1:random#1", Duration.ofSeconds(60));
 

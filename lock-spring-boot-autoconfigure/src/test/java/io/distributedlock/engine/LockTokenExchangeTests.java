@@ -52,10 +52,11 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.never;
 
 /**
- * Tests for the refusals and failures of {@link LockTokenManager}. A contract has the rest.
+ * Tests for the refusals and failures of {@link LockTokenExchange}. A contract has the
+ * rest.
  */
 @ExtendWith(OutputCaptureExtension.class)
-class LockTokenManagerTests {
+class LockTokenExchangeTests {
 
 	private static final Duration LONG = Duration.ofMinutes(10);
 
@@ -73,12 +74,12 @@ class LockTokenManagerTests {
 
 				@Override
 				public void acquired(LockAttempt attempt, LockHold hold, Duration waited) {
-					LockTokenManagerTests.this.holds.incrementAndGet();
+					LockTokenExchangeTests.this.holds.incrementAndGet();
 				}
 
 				@Override
 				public void released(LockHold hold, ReleaseOutcome outcome, Duration held) {
-					LockTokenManagerTests.this.holds.decrementAndGet();
+					LockTokenExchangeTests.this.holds.decrementAndGet();
 				}
 
 			}));

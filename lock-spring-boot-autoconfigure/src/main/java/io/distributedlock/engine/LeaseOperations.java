@@ -36,9 +36,9 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * The {@link LeaseWatch} renews leases and declares them lost.
  */
-final class LeaseManager {
+final class LeaseOperations {
 
-	private static final Log logger = LogFactory.getLog(LeaseManager.class);
+	private static final Log logger = LogFactory.getLog(LeaseOperations.class);
 
 	private static final CompletableFuture<Boolean> NOT_ASKED = CompletableFuture.completedFuture(true);
 
@@ -70,9 +70,9 @@ final class LeaseManager {
 
 	private final TokenMaker tokenMaker;
 
-	LeaseManager(EngineServices services, QueueRegistry queues, LeaseWatch watch, BackgroundReleases backgroundReleases,
-			ThreadLeases threadLeases, TransactionHooks transactionHooks, PendingWrites pendingWrites,
-			TokenMaker tokenMaker) {
+	LeaseOperations(EngineServices services, QueueRegistry queues, LeaseWatch watch,
+			BackgroundReleases backgroundReleases, ThreadLeases threadLeases, TransactionHooks transactionHooks,
+			PendingWrites pendingWrites, TokenMaker tokenMaker) {
 		this.services = services;
 		this.tokenMaker = tokenMaker;
 		this.clock = services.clock();

@@ -36,7 +36,7 @@ import org.springframework.util.Assert;
  * exists only in the store, as a {@link TokenOwner}. Each {@link TokenUse use} is an
  * ordinary lease to the rest of the engine. All methods block.
  */
-final class LockTokenManager {
+final class LockTokenExchange {
 
 	/**
 	 * Ends the owner of a use key that is held for a few round trips only. Other uses
@@ -63,10 +63,10 @@ final class LockTokenManager {
 
 	private final LeaseWatch watch;
 
-	private final WaitManager waits;
+	private final WaitCoordinator waits;
 
-	LockTokenManager(EngineServices services, ThreadLeases threadLeases, TransactionHooks transactionHooks,
-			BackgroundReleases releases, LeaseWatch watch, WaitManager waits) {
+	LockTokenExchange(EngineServices services, ThreadLeases threadLeases, TransactionHooks transactionHooks,
+			BackgroundReleases releases, LeaseWatch watch, WaitCoordinator waits) {
 		this.services = services;
 		this.clock = services.clock();
 		this.threadLeases = threadLeases;

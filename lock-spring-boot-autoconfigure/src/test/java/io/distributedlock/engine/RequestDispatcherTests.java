@@ -32,7 +32,7 @@ import static org.mockito.Mockito.spy;
  * store has replied.
  */
 @Timeout(30)
-class ContenderManagerTests {
+class RequestDispatcherTests {
 
 	private final ControlledStore store = new ControlledStore();
 
@@ -49,7 +49,7 @@ class ContenderManagerTests {
 			this.timer, new AsyncDeadlines(this.timer, new LockClock()), Runnable::run, new OwnerIds("test"),
 			this.listeners, this.health, this.warnings);
 
-	private final ContenderManager contenders = new ContenderManager(this.services,
+	private final RequestDispatcher contenders = new RequestDispatcher(this.services,
 			new BackgroundReleases(this.services), IgnoringListener::new);
 
 	private final QueueKey queueKey = QueueKey.of(LockSpec.of("k"), LockSettings.defaults());
@@ -170,7 +170,7 @@ class ContenderManagerTests {
 		assertThat(this.store.acquisitions).as("requests of a closed contender").hasSize(asked);
 	}
 
-	private static final class IgnoringListener implements ContenderManager.Listener {
+	private static final class IgnoringListener implements RequestDispatcher.Listener {
 
 		@Override
 		public boolean granted(Contender contender) {

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * A contender wins only by a reply of the store. A hint that its turn has come may be
  * lost, late or forged, so it is only a reason to ask at once.
  */
-final class ContenderManager {
+final class RequestDispatcher {
 
 	/**
 	 * Keeps scripts short, as they delay all other commands.
@@ -76,7 +76,7 @@ final class ContenderManager {
 
 	private final Backlog<Contender> backlog;
 
-	ContenderManager(EngineServices services, BackgroundReleases releases, Supplier<Listener> listener) {
+	RequestDispatcher(EngineServices services, BackgroundReleases releases, Supplier<Listener> listener) {
 		this.services = services;
 		this.releases = releases;
 		this.clock = services.clock();
