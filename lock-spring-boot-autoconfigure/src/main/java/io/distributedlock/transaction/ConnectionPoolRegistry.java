@@ -34,7 +34,7 @@ import org.springframework.transaction.TransactionExecutionListener;
  */
 final class ConnectionPoolRegistry {
 
-	private static final Log logger = LogFactory.getLog(ConnectionPoolRegistry.class);
+	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.ConnectionPools");
 
 	private final Map<HikariDataSource, HikariConnections> pools = new ConcurrentHashMap<>();
 
