@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param ttl the time to live of the lease, at least {@code minHold} and at most
  * {@code maxHold}
  * @param renew whether the lease is renewed
- * @param maxHold the longest hold, or null for no limit
- * @param minHold the shortest hold, or null for none
+ * @param maxHold how long the lock may be held, or null for no limit
+ * @param minHold how long the lock is kept at least, or null for no minimum
  * @param fair whether the queue is fair: the contender stands for the first waiter only,
  * and leases are not passed on
  * @param permits how many may hold the lock at the same time

@@ -15,7 +15,7 @@ import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 
 /**
- * Commands for a lock while its slot moves from one node of a Cluster to another. During
+ * Sends the commands for a lock while its slot moves between nodes of a Cluster. During
  * that time Redis refuses scripts that use a key that has moved together with one that
  * has not, or that does not exist.
  * <p>

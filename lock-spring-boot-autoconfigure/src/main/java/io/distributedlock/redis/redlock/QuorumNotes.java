@@ -15,7 +15,8 @@ import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
 
 /**
- * Notes on a quorum. They are written to all nodes, and read from a majority.
+ * Keeps the notes about callers on a quorum. A note is written to all nodes, and read
+ * from a majority.
  */
 final class QuorumNotes implements NoteStore {
 
