@@ -56,10 +56,15 @@ final class LockClientConfiguration {
 	private static ClientOptions options(LettuceClientConfiguration client, boolean cluster) {
 		ClientOptions options = client.getClientOptions().orElseGet(() -> ClientOptions.builder().build());
 		ClientOptions.Builder builder = cluster ? clusterOptions(options) : options.mutate();
+		try {
+			// Lettuce never completes a command that a filter has dropped
+			builder.replayFilter(ClientOptions.DEFAULT_REPLAY_FILTER);
+		}
+		catch (NoSuchFieldError ex) {
+			// Lettuce 6.5, which Spring Boot 3.5.0 brings, has no such filter
+		}
 		return builder.autoReconnect(true)
 			.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)
-			// Lettuce never completes a command that a filter has dropped
-			.replayFilter(ClientOptions.DEFAULT_REPLAY_FILTER)
 			.timeoutOptions(timeoutOptions(client, options.getTimeoutOptions()))
 			.build();
 	}

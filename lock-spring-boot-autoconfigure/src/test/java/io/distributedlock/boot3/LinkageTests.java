@@ -39,10 +39,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 class LinkageTests {
 
 	/**
-	 * What Spring Boot 3 never reaches.
+	 * What Spring Boot 3 never reaches, or does without.
 	 */
 	private static final Pattern GUARDED = Pattern.compile("(LockHealthIndicator|DistributedLockRegistry)\\b.*"
-			+ "|ResultReader -> org/springframework/core/Nullness.*");
+			+ "|ResultReader -> org/springframework/core/Nullness.*"
+			+ "|LockClientConfiguration -> \\S+ (replayFilter|DEFAULT_REPLAY_FILTER).*");
 
 	private static final int CLASS = 7;
 
