@@ -185,7 +185,8 @@ class PendingMarksTests {
 		this.store.failing = MARKS;
 		this.orders.pay(7);
 		this.here.setShutdownTimeout(Duration.ofMinutes(1));
-		CompletableFuture<Void> stop = CompletableFuture.runAsync(this.here::stop);
+		// The log ignores threads that are older than the test, such as those of a pool
+		CompletableFuture<Void> stop = CompletableFuture.runAsync(this.here::stop, (task) -> new Thread(task).start());
 		await().until(() -> this.log.messages().stream().anyMatch((message) -> message.startsWith("Waiting up to")));
 		recover();
 		stop.join();

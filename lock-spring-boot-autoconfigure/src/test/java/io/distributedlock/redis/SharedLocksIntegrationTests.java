@@ -296,7 +296,7 @@ class SharedLocksIntegrationTests {
 	void leaseIsNotShortenedWhenRedisStandsStillInAScript() throws IOException {
 		StringBuilder script = new StringBuilder(
 				"local channels, fence_ttl, tokens, turn = 'grants:', '200', 64, 200\n");
-		for (String name : List.of("token", "fence", "hand-over", "acquire", "limit", "share")) {
+		for (String name : List.of("token", "counter", "hand-over", "acquire", "limit", "share")) {
 			script.append(new ClassPathResource(name + ".lua", getClass()).getContentAsString(StandardCharsets.UTF_8));
 		}
 		script.append("now() for _ = 1, 5e6 do end share(KEYS[1], KEYS[2], KEYS[3], KEYS[4], ARGV[1], '60000', 'try')");
