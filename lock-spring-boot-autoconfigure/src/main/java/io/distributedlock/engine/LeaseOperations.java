@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseOperations {
 
-	private static final Log logger = LogFactory.getLog(LeaseOperations.class);
+	// Applications set log levels by this name
+	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.Leases");
 
 	private static final CompletableFuture<Boolean> NOT_ASKED = CompletableFuture.completedFuture(true);
 

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class ListenerNotifier {
 
-	private static final Log logger = LogFactory.getLog(ListenerNotifier.class);
+	// Applications set log levels by this name
+	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.LockListeners");
 
 	private final LockListener[] listeners;
 

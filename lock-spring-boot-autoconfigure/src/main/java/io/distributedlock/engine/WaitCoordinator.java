@@ -45,7 +45,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class WaitCoordinator implements RequestDispatcher.Listener {
 
-	private static final Log logger = LogFactory.getLog(WaitCoordinator.class);
+	// Applications set log levels by this name
+	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.Waits");
 
 	/**
 	 * The delay before the {@link WaitWatcher}s are notified of a caller that is alone in

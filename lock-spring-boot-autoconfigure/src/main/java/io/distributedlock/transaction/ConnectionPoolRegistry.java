@@ -34,6 +34,7 @@ import org.springframework.transaction.TransactionExecutionListener;
  */
 final class ConnectionPoolRegistry {
 
+	// Applications set log levels by this name
 	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.ConnectionPools");
 
 	private final Map<HikariDataSource, HikariConnections> pools = new ConcurrentHashMap<>();

@@ -40,6 +40,7 @@ import org.springframework.util.ClassUtils;
 @InternalApi
 public final class FenceRegistry {
 
+	// Applications set log levels by this name
 	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.fence.Fences");
 
 	private static final String PROPERTY = "'distributed-lock.fence.transaction-managers'";
