@@ -436,9 +436,9 @@ final class Contender {
 	}
 
 	/**
-	 * Record a message that it may be the turn of the owner.
-	 * @return whether to ask now. While a request is under way, all messages share one
-	 * more request after it
+	 * Record a hint that this owner may be next.
+	 * @return whether to ask now. While a request is under way, all hints share one more
+	 * request after it
 	 */
 	synchronized boolean hintReceived() {
 		this.hinted = true;

@@ -365,8 +365,8 @@ final class HeldLease extends RenewableLease implements LockHold {
 
 	/**
 	 * Return whether this lease can be passed on. The next thread needs a fencing token.
-	 * As the store is not asked, most of the time to live must also be left, or half of
-	 * it if the lease is renewed.
+	 * As the store is not asked, nine tenths of the {@code ttl} must also be left, or
+	 * half of it if the lease is renewed.
 	 */
 	boolean isFitToPass(long now) {
 		long ttl = ttl().toNanos();

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseOperations {
 
-	// Applications set log levels by this name
+	// Applications may have set the level of this logger
 	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.Leases");
 
 	private static final CompletableFuture<Boolean> NOT_ASKED = CompletableFuture.completedFuture(true);
@@ -309,7 +309,8 @@ final class LeaseOperations {
 
 	private CompletionStage<ReleaseOutcome> endAsync(HeldLease lease, boolean used) {
 		Ending ending = endLease(lease, used);
-		// Other releases are not awaited, so the next request could overtake them
+		// Only a release that its caller awaits may queue up. The caller's next request
+		// could overtake any other
 		if (used && ending == Ending.RELEASED && isToBeAwaited(lease, ending)) {
 			return releaseInTurn(lease);
 		}
@@ -447,13 +448,14 @@ final class LeaseOperations {
 	}
 
 	/**
-	 * Tell the store how a lease has ended. Only then may other threads of this JVM ask
-	 * for the lock.
-	 * @return whether the lease was still held in the store
+	 * Tell the store how a lease has ended. Other threads of this JVM may ask for the
+	 * lock once that request has been sent.
+	 * @return whether the lease was still held in the store, or true if the store is not
+	 * asked
 	 */
 	private CompletionStage<Boolean> tellStore(HeldLease lease, Ending ending) {
-		// A stop may cancel a future, which releases its lease although its code still
-		// runs
+		// After a stop, a lost lock is left to expire: the stop may have cancelled a
+		// future, which releases its lease although its code still runs
 		if (ending == Ending.PASSED || ending == Ending.RELEASED_BEFORE || (ending == Ending.LOST && areStopped())) {
 			return NOT_ASKED;
 		}

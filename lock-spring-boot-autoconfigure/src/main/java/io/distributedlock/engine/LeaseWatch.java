@@ -73,7 +73,7 @@ final class LeaseWatch {
 
 	private final QueueRegistry queues;
 
-	private final RequestDispatcher contenders;
+	private final RequestDispatcher dispatcher;
 
 	private final LockClock clock;
 
@@ -91,11 +91,11 @@ final class LeaseWatch {
 	private volatile boolean failing;
 
 	LeaseWatch(EngineServices services, BackgroundReleases releases, QueueRegistry queues,
-			RequestDispatcher contenders) {
+			RequestDispatcher dispatcher) {
 		this.services = services;
 		this.releases = releases;
 		this.queues = queues;
-		this.contenders = contenders;
+		this.dispatcher = dispatcher;
 		this.clock = services.clock();
 		Duration longHold = services.settings().warnHeldLongerThan();
 		this.longHold = (longHold != null) ? longHold.toNanos() : Long.MAX_VALUE;
@@ -319,7 +319,7 @@ final class LeaseWatch {
 	 * End the lease of an owner whose lock was released by force.
 	 */
 	void releasedByForce(String owner) {
-		QueueKey queueKey = this.contenders.hinted(owner) ? null : this.queues.find(owner);
+		QueueKey queueKey = this.dispatcher.hinted(owner) ? null : this.queues.find(owner);
 		if (queueKey != null) {
 			loseOwner(queueKey, owner, RELEASED_BY_FORCE);
 		}
@@ -330,7 +330,7 @@ final class LeaseWatch {
 	 * lease has been passed on to another thread.
 	 */
 	void loseOwner(QueueKey queueKey, String owner, String reason) {
-		Contender winner = this.contenders.find(owner);
+		Contender winner = this.dispatcher.find(owner);
 		if (winner != null && winner.isWon()) {
 			// Its lease may not exist yet
 			winner.loseLease();

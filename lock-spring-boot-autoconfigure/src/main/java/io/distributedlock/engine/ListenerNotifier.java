@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ListenerNotifier {
 
-	// Applications set log levels by this name
+	// Applications may have set the level of this logger
 	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.LockListeners");
 
 	private final LockListener[] listeners;
@@ -79,7 +79,7 @@ final class ListenerNotifier {
 	 * Tell the listeners once that a waiter has found the lock busy.
 	 */
 	void contended(Waiter waiter) {
-		if (!isEmpty() && waiter.findsContention()) {
+		if (!isEmpty() && waiter.markContended()) {
 			tell(waiter, (listener) -> listener.contended(waiter));
 		}
 	}

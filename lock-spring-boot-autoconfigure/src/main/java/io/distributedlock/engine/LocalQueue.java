@@ -302,7 +302,8 @@ final class LocalQueue {
 
 	/**
 	 * Pass the lease on to the next waiter, if there is one, enough of the lease is left,
-	 * and other JVMs have not waited for too long.
+	 * and neither the number of passes nor the time since the store's grant has reached
+	 * its limit.
 	 * @return the waiter, to be woken, or null
 	 */
 	@Nullable Waiter pass(HeldLease from, long now, int maxPasses, long maxTime) {

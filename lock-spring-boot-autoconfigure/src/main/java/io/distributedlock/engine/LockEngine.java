@@ -46,7 +46,7 @@ final class LockEngine implements StoreListener {
 
 	private final BackgroundReleases backgroundReleases;
 
-	private final RequestDispatcher contenders;
+	private final RequestDispatcher dispatcher;
 
 	private final QueueRegistry queues;
 
@@ -88,9 +88,9 @@ final class LockEngine implements StoreListener {
 		this.services = new EngineServices(store, settings, clock, this.timer, new AsyncDeadlines(this.timer, clock),
 				completions, ownerIds, notifier, health, warnings);
 		this.backgroundReleases = new BackgroundReleases(this.services);
-		this.contenders = new RequestDispatcher(this.services, this.backgroundReleases, this::waits);
-		this.queues = new QueueRegistry(this.contenders, clock, settings.localHandovers(), this.watchers);
-		this.watch = new LeaseWatch(this.services, this.backgroundReleases, this.queues, this.contenders);
+		this.dispatcher = new RequestDispatcher(this.services, this.backgroundReleases, this::waits);
+		this.queues = new QueueRegistry(this.dispatcher, clock, settings.localHandovers(), this.watchers);
+		this.watch = new LeaseWatch(this.services, this.backgroundReleases, this.queues, this.dispatcher);
 		this.leases = new LeaseOperations(this.services, this.queues, this.watch, this.backgroundReleases, threadLeases,
 				transactionHooks, pendingWrites, (entry, ttl, label) -> tokens().create(entry, ttl, label));
 		this.view = new EngineView(this.services, this.queues, this.watch, threadLeases);
@@ -105,7 +105,7 @@ final class LockEngine implements StoreListener {
 		if (transactionHooks instanceof ThreadConnections connections) {
 			this.watchers.add(new PoolStalls(this.view, connections, warnings));
 		}
-		this.waits = new WaitCoordinator(this.services, this.queues, this.contenders, this.leases, this.watch,
+		this.waits = new WaitCoordinator(this.services, this.queues, this.dispatcher, this.leases, this.watch,
 				this.watchers);
 		this.tokens = new LockTokenExchange(this.services, threadLeases, transactionHooks, this.backgroundReleases,
 				this.watch, this.waits);
@@ -132,19 +132,19 @@ final class LockEngine implements StoreListener {
 
 	@Override
 	public void hinted(String owner) {
-		this.contenders.hinted(owner);
+		this.dispatcher.hinted(owner);
 	}
 
 	@Override
 	public void revoked(String owner) {
-		if (!this.contenders.hinted(owner)) {
+		if (!this.dispatcher.hinted(owner)) {
 			this.watch.checkOwner(owner, LeaseWatch.RELEASED_BY_FORCE);
 		}
 	}
 
 	@Override
 	public void checkAll() {
-		this.contenders.checkAll();
+		this.dispatcher.checkAll();
 		this.watch.checkAll();
 	}
 
@@ -292,7 +292,7 @@ final class LockEngine implements StoreListener {
 	 * stages below in order.
 	 */
 	private void awaitReleases(long deadline) throws InterruptedException, TimeoutException {
-		while (this.contenders.haveRequestsUnderWay() || this.queues.haveLeases() || this.leases.areBeingReleased()
+		while (this.dispatcher.hasRequestsUnderWay() || this.queues.haveLeases() || this.leases.areBeingReleased()
 				|| this.backgroundReleases.arePending()) {
 			if (deadline - System.nanoTime() <= 0) {
 				throw new TimeoutException();

@@ -363,7 +363,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	/**
 	 * Return the owner ID of a lease of this instance.
 	 * @param lease the lease
-	 * @return the token, or null if the lease is not held
+	 * @return the owner ID, or null if the lease is not held
 	 * @hidden
 	 */
 	@InternalApi

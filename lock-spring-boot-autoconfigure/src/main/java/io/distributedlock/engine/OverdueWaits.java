@@ -41,15 +41,15 @@ final class OverdueWaits {
 
 	private final QueueRegistry queues;
 
-	private final RequestDispatcher contenders;
+	private final RequestDispatcher dispatcher;
 
 	private final StoreHealth health;
 
-	OverdueWaits(EngineServices services, QueueRegistry queues, RequestDispatcher contenders) {
+	OverdueWaits(EngineServices services, QueueRegistry queues, RequestDispatcher dispatcher) {
 		this.services = services;
 		this.clock = services.clock();
 		this.queues = queues;
-		this.contenders = contenders;
+		this.dispatcher = dispatcher;
 		this.health = services.health();
 	}
 
@@ -61,7 +61,7 @@ final class OverdueWaits {
 	boolean refuseIfOverloaded(Waiter waiter) {
 		long now = waiter.startedAt();
 		long patience = Math.max(waiter.remaining(now), this.services.settings().responseTimeout().toNanos());
-		if (!this.contenders.areBehindBy(patience / 5, now) || !waiter.claim()) {
+		if (!this.dispatcher.isBehindBy(patience / 5, now) || !waiter.claim()) {
 			return false;
 		}
 		LockStoreUnavailableException overloaded = overloaded(waiter);
@@ -177,7 +177,7 @@ final class OverdueWaits {
 			endOverdue(waiter, true);
 		}
 		else if (contender.hasReply()) {
-			this.contenders.ask(contender);
+			this.dispatcher.ask(contender);
 		}
 		long age = now - contender.askedAt(now);
 		// A long time in the backlog is no sign of a pause

@@ -35,7 +35,7 @@ final class QueueRegistry {
 
 	private final List<Map<QueueKey, LocalQueue>> parts = new ArrayList<>(PARTS);
 
-	private final RequestDispatcher contenders;
+	private final RequestDispatcher dispatcher;
 
 	private final LockClock clock;
 
@@ -47,9 +47,9 @@ final class QueueRegistry {
 
 	private volatile boolean closed;
 
-	QueueRegistry(RequestDispatcher contenders, LockClock clock, int localHandovers, Watchers watchers) {
+	QueueRegistry(RequestDispatcher dispatcher, LockClock clock, int localHandovers, Watchers watchers) {
 		this.newQueue = (key) -> new LocalQueue(watchers);
-		this.contenders = contenders;
+		this.dispatcher = dispatcher;
 		this.clock = clock;
 		this.localHandovers = localHandovers;
 		for (int i = 0; i < PARTS; i++) {
@@ -162,7 +162,7 @@ final class QueueRegistry {
 	void requestReleasedPermit(QueueKey queueKey) {
 		Contender next = queueKey.hasSeveralPermits() ? visit(queueKey, LocalQueue::nextInTurn) : null;
 		if (next != null) {
-			this.contenders.hinted(next.request().owner());
+			this.dispatcher.hinted(next.request().owner());
 		}
 	}
 
@@ -215,13 +215,13 @@ final class QueueRegistry {
 			}
 		}
 		if (!unneeded.isEmpty()) {
-			unneeded.forEach(this.contenders::close);
+			unneeded.forEach(this.dispatcher::close);
 		}
 		if (!movedUp.isEmpty()) {
-			this.contenders.startSoon(movedUp);
+			this.dispatcher.startSoon(movedUp);
 		}
 		if (needed != null) {
-			this.contenders.start(needed);
+			this.dispatcher.start(needed);
 		}
 		return result;
 	}
@@ -249,7 +249,7 @@ final class QueueRegistry {
 		}
 		Duration waited = queueKey.isOrdered() ? Duration.ofNanos(this.clock.nanoTime() - waiter.startedAt())
 				: Duration.ZERO;
-		Contender contender = this.contenders.create(queueKey, waited);
+		Contender contender = this.dispatcher.create(queueKey, waited);
 		queue.contend(waiter, contender);
 		return contender;
 	}
@@ -346,7 +346,7 @@ final class QueueRegistry {
 	 * Return the key of the queue with the contender or the lease of an owner, or null.
 	 */
 	@Nullable QueueKey find(String owner) {
-		Contender contender = this.contenders.find(owner);
+		Contender contender = this.dispatcher.find(owner);
 		if (contender != null) {
 			return contender.queueKey();
 		}
@@ -358,7 +358,7 @@ final class QueueRegistry {
 	 * Return the request of the contender or the lease of an owner, or null.
 	 */
 	@Nullable LeaseRequest requestOf(QueueKey queueKey, String owner) {
-		Contender contender = this.contenders.find(owner);
+		Contender contender = this.dispatcher.find(owner);
 		if (contender != null) {
 			return contender.request();
 		}

@@ -98,11 +98,11 @@ final class RequestDispatcher {
 	 * Return whether the backlog is long, and delays a request by more than the given
 	 * nanoseconds.
 	 */
-	boolean areBehindBy(long delay, long now) {
-		return haveLongBacklog() && this.backlog.delay(now) > delay;
+	boolean isBehindBy(long delay, long now) {
+		return hasLongBacklog() && this.backlog.delay(now) > delay;
 	}
 
-	boolean haveLongBacklog() {
+	boolean hasLongBacklog() {
 		return this.backlog.size() >= LONG_BACKLOG;
 	}
 
@@ -110,7 +110,7 @@ final class RequestDispatcher {
 	 * Return whether a reply is missing. It may need a release, even if its contender was
 	 * closed and the store has confirmed a release since.
 	 */
-	boolean haveRequestsUnderWay() {
+	boolean hasRequestsUnderWay() {
 		return this.underWay.get() > 0;
 	}
 

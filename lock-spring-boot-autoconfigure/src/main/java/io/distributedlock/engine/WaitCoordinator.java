@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class WaitCoordinator implements RequestDispatcher.Listener {
 
-	// Applications set log levels by this name
+	// Applications may have set the level of this logger
 	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.Waits");
 
 	/**
@@ -64,7 +64,7 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 
 	private final QueueRegistry queues;
 
-	private final RequestDispatcher contenders;
+	private final RequestDispatcher dispatcher;
 
 	private final OverdueWaits overdue;
 
@@ -86,13 +86,13 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 
 	private final AtomicInteger ownQueues = new AtomicInteger();
 
-	WaitCoordinator(EngineServices services, QueueRegistry queues, RequestDispatcher contenders, LeaseOperations leases,
+	WaitCoordinator(EngineServices services, QueueRegistry queues, RequestDispatcher dispatcher, LeaseOperations leases,
 			LeaseWatch watch, Watchers watchers) {
 		this.services = services;
 		this.clock = services.clock();
 		this.queues = queues;
-		this.contenders = contenders;
-		this.overdue = new OverdueWaits(services, queues, contenders);
+		this.dispatcher = dispatcher;
+		this.overdue = new OverdueWaits(services, queues, dispatcher);
 		this.refusals = new Refusals(services, queues);
 		this.leases = leases;
 		this.watch = watch;
@@ -305,7 +305,7 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 			this.services.listeners().contended(waiter);
 			return false;
 		}
-		if ((this.contenders.haveLongBacklog() && this.overdue.refuseIfOverloaded(waiter))
+		if ((this.dispatcher.hasLongBacklog() && this.overdue.refuseIfOverloaded(waiter))
 				|| (this.queues.waiting() >= SAFE_WAITERS && turnAwayIfFull(waiter))) {
 			return false;
 		}

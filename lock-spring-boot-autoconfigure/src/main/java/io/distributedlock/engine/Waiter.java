@@ -276,9 +276,9 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 
 	/**
 	 * Record that another owner holds the lock.
-	 * @return false if that was known already
+	 * @return false if that was known already, or if the waiter is tentative
 	 */
-	boolean findsContention() {
+	boolean markContended() {
 		return !this.tentative && CONTENDED.compareAndSet(this, 0, 1);
 	}
 

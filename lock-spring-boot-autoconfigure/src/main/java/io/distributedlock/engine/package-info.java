@@ -5,16 +5,19 @@
  * A <em>lease</em> is the right to a lock for a limited time, its {@code ttl}. The store
  * knows the holder by an <em>owner ID</em>, which is new for each contender. Threads
  * first queue up in their own JVM, so the store sees one contender for each JVM and
- * exclusive lock, however many threads wait.
+ * exclusive lock, however many threads wait. A caller with a wait time of zero skips that
+ * queue.
  * <p>
- * <b>A contended lock</b> passes through ten classes:
+ * <b>A contended lock</b> takes these steps:
  * <ol>
- * <li><b>Queue up.</b> {@code LockTemplate} is the public entry. Unless the thread holds
- * the lock already and re-enters it, the {@code WaitCoordinator} puts a {@code Waiter}
- * into the {@code LocalQueue} of the lock, and blocks the thread or returns a future.
- * <li><b>Request.</b> Unless a thread of this JVM holds the lock, the first waiter gets a
- * {@code Contender}, and the {@code RequestDispatcher} sends its request to the store. If
- * the lock is busy, the store queues the owner ID.
+ * <li><b>Queue up.</b> {@code LockTemplate} is the public entry. A thread that holds the
+ * lock already re-enters it in {@code BlockingAcquisitions}. For any other caller, the
+ * {@code WaitCoordinator} puts a {@code Waiter} into the {@code LocalQueue} of the lock,
+ * and blocks the thread or returns a future.
+ * <li><b>Request.</b> The first waiter gets a {@code Contender}, and the
+ * {@code RequestDispatcher} sends its request to the store. If the lock is busy, the
+ * store queues the owner ID. While a thread of this JVM holds an exclusive lock that is
+ * not fair, its waiters send no request.
  * <li><b>Wait.</b> When it is the owner's turn, the store sends a <em>hint</em>, and the
  * {@code RequestDispatcher} repeats the request. It also does so at intervals, because a
  * hint may be lost. Only a reply grants the lock. When the wait time is over, the reply
@@ -33,13 +36,15 @@
  * <p>
  * <b>Threads.</b> The engine has one timer thread, and none for a lock. Replies arrive on
  * threads of the store. Neither may block, so the futures of callers complete on a pool.
- * A queue is changed under its monitor, and requests are sent after the change. Several
- * threads may want to end one wait; the first to claim the {@code Waiter} decides.
+ * Each change of a queue goes through the {@code QueueRegistry}, which makes it under a
+ * monitor, and afterwards starts the contenders that the queue needs. Several threads may
+ * want to end one wait; the first to claim the {@code Waiter} decides.
  * <p>
  * <b>Wiring.</b> A {@code LockEngine} is created for each run from start to stop. It
  * connects five parts, which share the {@code EngineServices}. Each part uses only those
  * after it: {@code WaitCoordinator}, {@code LeaseOperations}, {@code LeaseWatch},
- * {@code QueueRegistry} (all local queues) and {@code RequestDispatcher}.
+ * {@code QueueRegistry} (all local queues) and {@code RequestDispatcher}. The engine also
+ * listens to the store, and passes its hints on.
  * <p>
  * <b>The other classes serve special cases:</b>
  * <ul>

@@ -22,7 +22,6 @@ import org.apache.commons.logging.LogFactory;
 final class LockOverrideRegistry {
 
 	// Applications may have set the level of this logger
-	// Applications set log levels by this name
 	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.LockOverrides");
 
 	private final Map<String, LockOverride> byName;

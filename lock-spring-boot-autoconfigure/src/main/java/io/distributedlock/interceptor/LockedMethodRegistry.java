@@ -37,7 +37,6 @@ import org.springframework.util.ReflectionUtils;
 final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 
 	// Applications may have set the level of this logger
-	// Applications set log levels by this name
 	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.LockedMethods");
 
 	private final LockAnnotationParser parser;

@@ -34,7 +34,7 @@ import org.springframework.transaction.TransactionExecutionListener;
  */
 final class ConnectionPoolRegistry {
 
-	// Applications set log levels by this name
+	// Applications may have set the level of this logger
 	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.ConnectionPools");
 
 	private final Map<HikariDataSource, HikariConnections> pools = new ConcurrentHashMap<>();

@@ -49,7 +49,7 @@ class RequestDispatcherTests {
 			this.timer, new AsyncDeadlines(this.timer, new LockClock()), Runnable::run, new OwnerIds("test"),
 			this.listeners, this.health, this.warnings);
 
-	private final RequestDispatcher contenders = new RequestDispatcher(this.services,
+	private final RequestDispatcher dispatcher = new RequestDispatcher(this.services,
 			new BackgroundReleases(this.services), IgnoringListener::new);
 
 	private final QueueKey queueKey = QueueKey.of(LockSpec.of("k"), LockSettings.defaults());
@@ -61,17 +61,17 @@ class RequestDispatcherTests {
 
 	@Test
 	void contenderClosedBeforeItsStartNeverAsks() {
-		Contender contender = this.contenders.create(this.queueKey, Duration.ZERO);
-		this.contenders.close(contender);
-		this.contenders.start(contender);
+		Contender contender = this.dispatcher.create(this.queueKey, Duration.ZERO);
+		this.dispatcher.close(contender);
+		this.dispatcher.start(contender);
 		assertThat(this.store.acquisitions).isEmpty();
 		assertIsForgotten(contender);
 	}
 
 	@Test
 	void grantThatNoWaiterWantsIsReleased() {
-		Contender contender = this.contenders.create(this.queueKey, Duration.ZERO);
-		this.contenders.start(contender);
+		Contender contender = this.dispatcher.create(this.queueKey, Duration.ZERO);
+		this.dispatcher.start(contender);
 		assertThat(contender.isWon()).isTrue();
 		assertThat(this.store.holder("k")).isNull();
 		assertIsForgotten(contender);
@@ -80,8 +80,8 @@ class RequestDispatcherTests {
 	@Test
 	void refusedContenderIsReleasedAndForgotten() {
 		this.store.acquire = Fate.REFUSE;
-		Contender contender = this.contenders.create(this.queueKey, Duration.ZERO);
-		this.contenders.start(contender);
+		Contender contender = this.dispatcher.create(this.queueKey, Duration.ZERO);
+		this.dispatcher.start(contender);
 		assertThat(this.store.releases).hasValue(1);
 		assertIsForgotten(contender);
 	}
@@ -91,16 +91,16 @@ class RequestDispatcherTests {
 		ExecutorService starter = Executors.newSingleThreadExecutor();
 		try {
 			for (int round = 0; round < 1000; round++) {
-				Contender contender = this.contenders.create(this.queueKey, Duration.ZERO);
+				Contender contender = this.dispatcher.create(this.queueKey, Duration.ZERO);
 				AtomicBoolean go = new AtomicBoolean();
 				Future<?> start = starter.submit(() -> {
 					go.set(true);
-					this.contenders.start(contender);
+					this.dispatcher.start(contender);
 				});
 				while (!go.get()) {
 					Thread.yield();
 				}
-				this.contenders.close(contender);
+				this.dispatcher.close(contender);
 				start.get(10, TimeUnit.SECONDS);
 				assertIsForgotten(contender);
 			}
@@ -114,11 +114,11 @@ class RequestDispatcherTests {
 	void replyToAClosedContenderIsIgnored() {
 		this.store.locks.acquire(new LeaseRequest("k", "other@host/1:random#1", Duration.ofMinutes(1)), false);
 		this.store.acquire = Fate.LOSE_REQUEST;
-		Contender contender = this.contenders.create(this.queueKey, Duration.ZERO);
-		this.contenders.start(contender);
+		Contender contender = this.dispatcher.create(this.queueKey, Duration.ZERO);
+		this.dispatcher.start(contender);
 		this.store.acquire = Fate.DELAY_REPLY;
-		this.contenders.ask(contender);
-		this.contenders.close(contender);
+		this.dispatcher.ask(contender);
+		this.dispatcher.close(contender);
 		this.store.replyToAll();
 		assertThat(contender.failure()).hasMessage("request lost");
 		assertThat(contender.holder()).isNull();
@@ -129,10 +129,10 @@ class RequestDispatcherTests {
 		this.store.locks.acquire(new LeaseRequest("k", "other@host/1:random#1", Duration.ofMinutes(1)), false);
 		this.store.acquire = Fate.DELAY_REPLY;
 		for (int i = 0; i < 2; i++) {
-			this.contenders.start(this.contenders.create(this.queueKey.alone(i + 1), Duration.ZERO));
+			this.dispatcher.start(this.dispatcher.create(this.queueKey.alone(i + 1), Duration.ZERO));
 		}
 		// On the timer, so that both are due in one sweep
-		this.timer.schedule(this.contenders::checkAll, 0);
+		this.timer.schedule(this.dispatcher::checkAll, 0);
 		Awaitility.await().until(() -> this.store.acquisitions.size() >= 4 || !this.store.rechecks.isEmpty());
 		assertThat(this.store.rechecks).isEmpty();
 		assertThat(this.store.locks.inspect("k").toCompletableFuture().join().waiting()).isZero();
@@ -157,16 +157,16 @@ class RequestDispatcherTests {
 
 	@Test
 	void waitingTimeInARequestIsNeverNegative() {
-		Contender contender = this.contenders.create(this.queueKey, Duration.ZERO);
+		Contender contender = this.dispatcher.create(this.queueKey, Duration.ZERO);
 		contender.asks(100, 1000);
 		contender.asks(50, 1000);
 		assertThat(contender.latestRequest().waited()).isZero();
 	}
 
 	private void assertIsForgotten(Contender contender) {
-		assertThat(this.contenders.find(contender.request().owner())).isNull();
+		assertThat(this.dispatcher.find(contender.request().owner())).isNull();
 		int asked = this.store.acquisitions.size();
-		this.contenders.hinted(contender.request().owner());
+		this.dispatcher.hinted(contender.request().owner());
 		assertThat(this.store.acquisitions).as("requests of a closed contender").hasSize(asked);
 	}
 

@@ -29,7 +29,6 @@ import org.springframework.util.ClassUtils;
 final class FailureDispatcher {
 
 	// Applications may have set the level of this logger
-	// Applications set log levels by this name
 	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.call.LockFailures");
 
 	private final Supplier<? extends @Nullable LockFailureHandler> handler;

@@ -40,7 +40,7 @@ import org.springframework.util.ClassUtils;
 @InternalApi
 public final class FenceRegistry {
 
-	// Applications set log levels by this name
+	// Applications may have set the level of this logger
 	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.fence.Fences");
 
 	private static final String PROPERTY = "'distributed-lock.fence.transaction-managers'";
