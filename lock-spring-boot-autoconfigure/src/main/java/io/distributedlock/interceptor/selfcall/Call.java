@@ -21,7 +21,7 @@ record Call(int opcode, Member member, List<Value> arguments, Set<Value> acquire
 	}
 
 	Value receiver() {
-		return (isInvocation() && this.opcode != Opcodes.INVOKESTATIC) ? this.arguments.get(0) : Values.UNKNOWN;
+		return (isInvocation() && this.opcode != Opcodes.INVOKESTATIC) ? this.arguments.get(0) : ValueConstants.UNKNOWN;
 	}
 
 	/**

@@ -143,7 +143,7 @@ final class CallSearch {
 	}
 
 	private void enter(Executable entry, Code code) {
-		List<Value> arguments = new ArrayList<>(List.of(Values.THIS));
+		List<Value> arguments = new ArrayList<>(List.of(ValueConstants.THIS));
 		for (int i = 0; i < entry.getParameterCount(); i++) {
 			arguments.add(new Value.Term("#" + i));
 		}
@@ -214,7 +214,7 @@ final class CallSearch {
 			return;
 		}
 		Code code = null;
-		if (receiver.equals(Values.THIS)) {
+		if (receiver.equals(ValueConstants.THIS)) {
 			code = callOnThis(call, caller);
 		}
 		else if (receiver instanceof Value.Inner inner) {
@@ -222,7 +222,7 @@ final class CallSearch {
 					call.member());
 		}
 		else if (call.opcode() == Opcodes.INVOKESTATIC
-				&& (arguments.contains(Values.THIS) || arguments.stream().anyMatch(Value::isCallback))) {
+				&& (arguments.contains(ValueConstants.THIS) || arguments.stream().anyMatch(Value::isCallback))) {
 			code = this.classes.find(call.member().owner(), call.member());
 		}
 		if (code != null) {
@@ -333,7 +333,7 @@ final class CallSearch {
 		List<Value> arguments = new ArrayList<>(lambda.captured());
 		arguments.addAll(given);
 		while (arguments.size() <= Type.getArgumentTypes(method.getDesc()).length) {
-			arguments.add(Values.UNKNOWN);
+			arguments.add(ValueConstants.UNKNOWN);
 		}
 		if (method.getTag() != Opcodes.H_NEWINVOKESPECIAL) {
 			follow(new Call(opcode, new Member(method.getOwner(), method.getName(), method.getDesc()), arguments,

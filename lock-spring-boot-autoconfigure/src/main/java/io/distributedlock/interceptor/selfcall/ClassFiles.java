@@ -73,13 +73,13 @@ final class ClassFiles {
 	 * @return the object, which is unknown unless it can reach the bean
 	 */
 	Value construct(Member constructor, List<Value> arguments) {
-		if (arguments.stream().noneMatch((argument) -> argument.equals(Values.THIS) || argument.isCallback())) {
-			return Values.UNKNOWN;
+		if (arguments.stream().noneMatch((argument) -> argument.equals(ValueConstants.THIS) || argument.isCallback())) {
+			return ValueConstants.UNKNOWN;
 		}
 		String parent = read(constructor.owner()).parent;
 		// The continuation of a suspending function only resumes that function
 		if (parent == null || parent.equals("kotlin/coroutines/jvm/internal/ContinuationImpl")) {
-			return Values.UNKNOWN;
+			return ValueConstants.UNKNOWN;
 		}
 		List<Value> given = new ArrayList<>(arguments);
 		given.set(0, CONSTRUCTED);
@@ -90,9 +90,9 @@ final class ClassFiles {
 
 	private void addFields(Member constructor, List<Value> arguments, Map<String, Value> fields) {
 		Code code = find(constructor.owner(), constructor);
-		if (constructor.owner().startsWith("kotlin/jvm/internal/") && arguments.contains(Values.THIS)) {
+		if (constructor.owner().startsWith("kotlin/jvm/internal/") && arguments.contains(ValueConstants.THIS)) {
 			// Where a function reference of Kotlin keeps its object
-			fields.put("receiver", Values.THIS);
+			fields.put("receiver", ValueConstants.THIS);
 		}
 		if (code != null && this.constructing.add(constructor)) {
 			for (Call call : code.calls(arguments, this)) {

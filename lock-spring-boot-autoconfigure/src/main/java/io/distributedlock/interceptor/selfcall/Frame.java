@@ -43,10 +43,10 @@ final class Frame {
 		this(new ArrayList<>(), new ArrayList<>(), Set.of(), classes);
 		List<Type> types = types(method.descriptor(), !isStatic);
 		for (int i = 0; i < types.size(); i++) {
-			Value argument = (i < arguments.size()) ? arguments.get(i) : Values.UNKNOWN;
+			Value argument = (i < arguments.size()) ? arguments.get(i) : ValueConstants.UNKNOWN;
 			this.locals.addAll(Collections.nCopies(types.get(i).getSize(), argument));
 		}
-		this.locals.addAll(Collections.nCopies(locals - this.locals.size(), Values.UNKNOWN));
+		this.locals.addAll(Collections.nCopies(locals - this.locals.size(), ValueConstants.UNKNOWN));
 	}
 
 	private Frame(List<Value> locals, List<Value> stack, Set<Value> acquired, ClassFiles classes) {
@@ -65,7 +65,7 @@ final class Frame {
 	 * @return the frame
 	 */
 	Frame caught() {
-		return new Frame(this.locals, List.of(Values.UNKNOWN), this.acquired, this.classes);
+		return new Frame(this.locals, List.of(ValueConstants.UNKNOWN), this.acquired, this.classes);
 	}
 
 	/**
@@ -89,8 +89,9 @@ final class Frame {
 		for (int i = 0; i < values.size(); i++) {
 			Value value = values.get(i);
 			Value other = others.get(i);
-			if (!value.equals(other) && !value.equals(Values.UNKNOWN) && !other.equals(Values.RESTORED)) {
-				values.set(i, value.equals(Values.RESTORED) ? other : Values.UNKNOWN);
+			if (!value.equals(other) && !value.equals(ValueConstants.UNKNOWN)
+					&& !other.equals(ValueConstants.RESTORED)) {
+				values.set(i, value.equals(ValueConstants.RESTORED) ? other : ValueConstants.UNKNOWN);
 				changed = true;
 			}
 		}
@@ -106,7 +107,7 @@ final class Frame {
 				push(this.locals.get((int) operand), StackEffect.of(opcode).pushes());
 			case Opcodes.ISTORE, Opcodes.LSTORE, Opcodes.FSTORE, Opcodes.DSTORE, Opcodes.ASTORE ->
 				this.locals.set((int) operand, pop(StackEffect.of(opcode).pops()));
-			case Opcodes.IINC -> this.locals.set((int) operand, Values.UNKNOWN);
+			case Opcodes.IINC -> this.locals.set((int) operand, ValueConstants.UNKNOWN);
 			case Opcodes.IALOAD, Opcodes.LALOAD, Opcodes.AALOAD ->
 				push(pop(2).element(), StackEffect.of(opcode).pushes());
 			case Opcodes.CHECKCAST, Opcodes.I2L -> push(pop(1), StackEffect.of(opcode).pushes());
@@ -116,7 +117,7 @@ final class Frame {
 			case Opcodes.NEW -> push(new Value.Mark(operand), 1);
 			case Opcodes.MULTIANEWARRAY -> {
 				pop((int) operand);
-				push(Values.UNKNOWN, 1);
+				push(ValueConstants.UNKNOWN, 1);
 			}
 			case Opcodes.ARETURN -> calls.add(call(instruction, Member.NONE, List.of(pop(1))));
 			case Opcodes.GETSTATIC, Opcodes.PUTSTATIC, Opcodes.GETFIELD, Opcodes.PUTFIELD ->
@@ -126,7 +127,7 @@ final class Frame {
 			case Opcodes.INVOKEDYNAMIC -> link(instruction, (Dynamic) operand, calls);
 			default -> {
 				pop(StackEffect.of(opcode).pops());
-				push(Values.UNKNOWN, StackEffect.of(opcode).pushes());
+				push(ValueConstants.UNKNOWN, StackEffect.of(opcode).pushes());
 			}
 		}
 	}
@@ -141,15 +142,15 @@ final class Frame {
 		int size = Type.getType(field.descriptor()).getSize();
 		boolean ofCoroutine = field.name().indexOf('$') == 1 && COROUTINE_VARIABLE.matcher(field.name()).matches();
 		if (instruction.opcode() == Opcodes.GETSTATIC) {
-			push(Values.UNKNOWN, size);
+			push(ValueConstants.UNKNOWN, size);
 		}
 		else if (instruction.opcode() == Opcodes.GETFIELD) {
 			Value value = pop(1).property(field.name());
-			push(ofCoroutine ? Values.RESTORED : value, size);
+			push(ofCoroutine ? ValueConstants.RESTORED : value, size);
 		}
 		else {
 			Value value = pop(size);
-			Value object = (instruction.opcode() == Opcodes.PUTFIELD) ? pop(1) : Values.UNKNOWN;
+			Value object = (instruction.opcode() == Opcodes.PUTFIELD) ? pop(1) : ValueConstants.UNKNOWN;
 			if (!ofCoroutine) {
 				calls.add(call(instruction, field, List.of(object, value)));
 			}
@@ -158,7 +159,7 @@ final class Frame {
 
 	private void link(Instruction instruction, Dynamic dynamic, List<Call> calls) {
 		List<Value> captured = pop(types(dynamic.descriptor(), false));
-		Value result = Values.UNKNOWN;
+		Value result = ValueConstants.UNKNOWN;
 		if (dynamic.lambda() != null) {
 			result = new Value.Lambda(dynamic.lambda(), captured);
 			calls.add(call(instruction, Member.NONE, List.of(result)));
@@ -188,7 +189,7 @@ final class Frame {
 			// Of several leases, it is not known which one ends
 			this.acquired = Set.of();
 		}
-		push(arguments.isEmpty() ? Values.UNKNOWN : result(instruction.opcode(), method, arguments),
+		push(arguments.isEmpty() ? ValueConstants.UNKNOWN : result(instruction.opcode(), method, arguments),
 				Type.getReturnType(method.descriptor()).getSize());
 	}
 
@@ -210,7 +211,7 @@ final class Frame {
 			}
 		}
 		if (opcode == Opcodes.INVOKESTATIC || arguments.size() > 1) {
-			return Values.UNKNOWN;
+			return ValueConstants.UNKNOWN;
 		}
 		return name.equals("toString") ? first : first.property(KeyShape.property(name));
 	}
@@ -220,7 +221,7 @@ final class Frame {
 			return new Value.Spec("", false);
 		}
 		return first.text().matches("'[\\w.-]+'") ? new Value.Spec(first.text().replace("'", ""), false)
-				: Values.UNKNOWN;
+				: ValueConstants.UNKNOWN;
 	}
 
 	private Call call(Instruction instruction, Member member, List<Value> arguments) {
@@ -250,7 +251,7 @@ final class Frame {
 	 * Take slots from the stack, and return the lowest.
 	 */
 	private Value pop(int size) {
-		Value value = Values.UNKNOWN;
+		Value value = ValueConstants.UNKNOWN;
 		for (int i = 0; i < size; i++) {
 			value = this.stack.remove(this.stack.size() - 1);
 		}

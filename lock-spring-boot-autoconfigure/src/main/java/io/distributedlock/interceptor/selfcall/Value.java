@@ -21,11 +21,11 @@ sealed interface Value {
 	}
 
 	default Value property(String name) {
-		return Values.UNKNOWN;
+		return ValueConstants.UNKNOWN;
 	}
 
 	default Value element() {
-		return Values.UNKNOWN;
+		return ValueConstants.UNKNOWN;
 	}
 
 	/**
@@ -74,7 +74,7 @@ sealed interface Value {
 
 		@Override
 		public Value property(String name) {
-			return this.fields.getOrDefault(name, Values.UNKNOWN);
+			return this.fields.getOrDefault(name, ValueConstants.UNKNOWN);
 		}
 
 	}

@@ -5,7 +5,7 @@ import io.distributedlock.interceptor.key.KeyShape;
 /**
  * The values that are the same in all methods.
  */
-final class Values {
+final class ValueConstants {
 
 	static final Value UNKNOWN = new Value.Mark("unknown");
 
@@ -20,7 +20,7 @@ final class Values {
 	 */
 	static final Value RESTORED = new Value.Mark("restored");
 
-	private Values() {
+	private ValueConstants() {
 	}
 
 }
