@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -223,8 +222,7 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 	 * @return the shortest remaining validity of all
 	 */
 	public Duration remainingValidity() {
-		return Collections.min(this.leases.stream().map(LockLease::remainingValidity).toList(),
-				Comparator.naturalOrder());
+		return Collections.min(this.leases.stream().map(LockLease::remainingValidity).toList());
 	}
 
 	/**

@@ -136,8 +136,8 @@ record DueTimeClaims(Job job, JobRecord record, long now) {
 				due = last.getAsLong() + period;
 			}
 		}
-		this.record.set(slot(firing), due);
-		this.record.set(slot(firing) + TASK, firing.task().id());
+		this.record.set(slot(firing.task()), due);
+		this.record.set(slot(firing.task()) + TASK, firing.task().id());
 		return true;
 	}
 
@@ -156,7 +156,7 @@ record DueTimeClaims(Job job, JobRecord record, long now) {
 		if (timeOfOtherTask(firing).stream().anyMatch((end) -> this.now < end + firing.task().interval())) {
 			return false;
 		}
-		this.record.remove(slot(firing));
+		this.record.remove(slot(firing.task()));
 		return true;
 	}
 
@@ -166,7 +166,7 @@ record DueTimeClaims(Job job, JobRecord record, long now) {
 	 * set back.
 	 */
 	private OptionalLong timeOfOtherTask(Firing firing) {
-		boolean own = this.record.number(slot(firing) + TASK).orElse(-1) == firing.task().id();
+		boolean own = this.record.number(slot(firing.task()) + TASK).orElse(-1) == firing.task().id();
 		return own ? OptionalLong.empty() : time(firing.task());
 	}
 
@@ -200,13 +200,9 @@ record DueTimeClaims(Job job, JobRecord record, long now) {
 	 */
 	void ended(Firing firing) {
 		if (firing.kind() == Kind.DELAY) {
-			this.record.set(slot(firing), this.now);
-			this.record.set(slot(firing) + TASK, firing.task().id());
+			this.record.set(slot(firing.task()), this.now);
+			this.record.set(slot(firing.task()) + TASK, firing.task().id());
 		}
-	}
-
-	private String slot(Firing firing) {
-		return slot(firing.task());
 	}
 
 	private String slot(Task task) {

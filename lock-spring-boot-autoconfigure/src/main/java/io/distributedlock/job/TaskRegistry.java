@@ -138,8 +138,7 @@ final class TaskRegistry {
 	Firing firing(SchedulerStack stack) {
 		Firing firing = ofUntouchedTask(stack);
 		if (firing == null) {
-			Kind kind = stack.kind(() -> all().stream().anyMatch(PlannedTask::isExecuting));
-			return Firing.withoutDueTime(kind);
+			return Firing.withoutDueTime(stack.kind(this::isAnyExecuting));
 		}
 		if (firing.kind() != Kind.BY_HAND && stack.endsWithExecution()) {
 			// Later calls keep this due time, even if the next execution has begun
@@ -169,8 +168,8 @@ final class TaskRegistry {
 		return certain ? firings.get(0) : null;
 	}
 
-	private List<PlannedTask> all() {
-		return this.untouched.values().stream().flatMap(Set::stream).toList();
+	private boolean isAnyExecuting() {
+		return this.untouched.values().stream().flatMap(Set::stream).anyMatch(PlannedTask::isExecuting);
 	}
 
 }
