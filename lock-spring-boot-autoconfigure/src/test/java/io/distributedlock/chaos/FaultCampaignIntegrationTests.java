@@ -21,6 +21,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * {@link FaultSeed} selects them. The report is written to {@code target/chaos}.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class FaultCampaignIntegrationTests {
 
 	private static final int TOPOLOGIES = 4;

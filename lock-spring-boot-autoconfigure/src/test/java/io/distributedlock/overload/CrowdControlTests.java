@@ -21,6 +21,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * refusal. All times are milliseconds.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("boot-neutral")
 class CrowdControlTests {
 
 	private static final int WAIT = 5_000;
