@@ -15,8 +15,8 @@ import org.springframework.util.Assert;
  * @param ttl the time to live of a lock that does not set its own
  * @param waitTime the wait time of a lock that does not set its own
  * @param renew whether to renew the lease of a lock that does not set this itself
- * @param maxHold the longest hold of a lock that does not set its own, or null for no
- * limit
+ * @param maxHold how long a lock may be held if it sets no limit of its own, or null for
+ * no limit
  * @param releaseMode whether a release waits for the store
  * @param responseTimeout how long the store has for a reply. When a wait time is over,
  * the store is asked a last time, and the wait ends with its reply or after this time
@@ -66,7 +66,7 @@ public record LockSettings(String application, Duration ttl, Duration waitTime, 
 	 * @param ttl the default time to live
 	 * @param waitTime the default wait time
 	 * @param renew whether to renew leases by default
-	 * @param maxHold the default longest hold, or null for no limit
+	 * @param maxHold the default of {@code maxHold}, or null for no limit
 	 * @param releaseMode whether a release waits for the store
 	 * @param responseTimeout how long the store has for a reply
 	 * @param releaseTimeout how long a release waits for the store
@@ -87,7 +87,7 @@ public record LockSettings(String application, Duration ttl, Duration waitTime, 
 	 * @param ttl the default time to live
 	 * @param waitTime the default wait time
 	 * @param renew whether to renew leases by default
-	 * @param maxHold the default longest hold, or null for no limit
+	 * @param maxHold the default of {@code maxHold}, or null for no limit
 	 * @param releaseMode whether a release waits for the store
 	 * @param responseTimeout how long the store has for a reply
 	 * @param releaseTimeout how long a release waits for the store
@@ -102,7 +102,7 @@ public record LockSettings(String application, Duration ttl, Duration waitTime, 
 	}
 
 	/**
-	 * Create settings without a longest hold and without a warning.
+	 * Create settings without {@code maxHold} and without a warning.
 	 * @param application the name of the application, shown to others as part of the
 	 * owner ID
 	 * @param ttl the time to live of a lock that does not set its own

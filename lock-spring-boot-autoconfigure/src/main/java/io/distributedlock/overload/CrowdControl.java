@@ -101,7 +101,8 @@ final class CrowdControl {
 					("Waiters fill the %d threads of the web server, and other requests have waited %d ms for a thread. "
 							+ "Most of them want lock '%s'. They are not refused, because they may still get it, "
 							+ "or would lose their work without an exception. "
-							+ "To keep threads free, set 'maxWaiters' for that lock.")
+							+ "To keep threads free, set 'maxWaiters' for that lock, "
+							+ "unless a @TransactionalEventListener takes it: Spring only logs its exception.")
 						.formatted(this.threads.size(), Duration.ofNanos(delay).toMillis(),
 								LockException.printable(key)),
 					"tolerated");
