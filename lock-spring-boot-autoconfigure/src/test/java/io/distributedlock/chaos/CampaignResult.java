@@ -48,9 +48,9 @@ record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, Hi
 	Verdict verdict() {
 		Verdict verdict = new HistoryChecker(this.windows, TOLERANCE).check(this.history);
 		List<String> violations = new ArrayList<>(verdict.violations());
-		violations.addAll(new OnceChecker(this.doubts, OnceCalls.PERIOD.minus(ROUNDING)).check(this.history));
+		violations.addAll(new OnceChecker(this.doubts, OnceWorkload.PERIOD.minus(ROUNDING)).check(this.history));
 		violations
-			.addAll(new LockTokenChecker(this.doubts, LockTokenCalls.LIFETIME.minus(ROUNDING)).check(this.history));
+			.addAll(new LockTokenChecker(this.doubts, LockTokenWorkload.LIFETIME.minus(ROUNDING)).check(this.history));
 		this.leftovers.forEach((leftover) -> violations.add("Left: " + leftover));
 		this.heapGrowth.forEach((client, growth) -> {
 			if (growth > MAX_HEAP_GROWTH) {

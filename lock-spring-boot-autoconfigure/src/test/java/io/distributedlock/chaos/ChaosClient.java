@@ -88,17 +88,17 @@ public final class ChaosClient {
 
 	private final HeldLocks held;
 
-	private final OnceCalls once;
+	private final OnceWorkload once;
 
-	private final LockTokenCalls lockTokens;
+	private final LockTokenWorkload lockTokens;
 
 	private ChaosClient(ApplicationContext context, Path history) throws IOException {
 		this.locks = context.getBean(LockTemplate.class);
 		this.history = new HistoryWriter(history);
 		this.held = new HeldLocks(this.locks);
-		this.once = new OnceCalls(context.getBean(OnceCalls.Orders.class), context.getBean(OnceCalls.Releases.class),
-				this.history);
-		this.lockTokens = new LockTokenCalls(this.locks, this.history, history.getParent());
+		this.once = new OnceWorkload(context.getBean(OnceWorkload.Orders.class),
+				context.getBean(OnceWorkload.Releases.class), this.history);
+		this.lockTokens = new LockTokenWorkload(this.locks, this.history, history.getParent());
 	}
 
 	/**
@@ -107,8 +107,8 @@ public final class ChaosClient {
 	 */
 	public static void main(String[] arguments) throws IOException {
 		String[] properties = List.of(arguments).subList(4, arguments.length).toArray(String[]::new);
-		ApplicationContext context = new SpringApplicationBuilder(Application.class, OnceCalls.Orders.class,
-				OnceCalls.Releases.class)
+		ApplicationContext context = new SpringApplicationBuilder(Application.class, OnceWorkload.Orders.class,
+				OnceWorkload.Releases.class)
 			.web(WebApplicationType.NONE)
 			.properties("spring.application.name=" + arguments[0], "spring.main.banner-mode=off",
 					"logging.level.root=error")

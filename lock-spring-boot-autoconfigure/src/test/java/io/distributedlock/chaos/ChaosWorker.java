@@ -39,9 +39,9 @@ final class ChaosWorker extends Thread {
 
 	private final HoldRecorder holds;
 
-	private final OnceCalls once;
+	private final OnceWorkload once;
 
-	private final LockTokenCalls lockTokens;
+	private final LockTokenWorkload lockTokens;
 
 	private final String ownKey;
 
@@ -53,8 +53,8 @@ final class ChaosWorker extends Thread {
 
 	private int rounds;
 
-	ChaosWorker(LockOperations locks, HistoryWriter history, OnceCalls once, LockTokenCalls lockTokens, String client,
-			int number, long seed, boolean withPermits) {
+	ChaosWorker(LockOperations locks, HistoryWriter history, OnceWorkload once, LockTokenWorkload lockTokens,
+			String client, int number, long seed, boolean withPermits) {
 		super("worker-" + number);
 		setDaemon(true);
 		this.locks = locks;

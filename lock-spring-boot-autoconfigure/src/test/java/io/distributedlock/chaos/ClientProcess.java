@@ -68,7 +68,7 @@ final class ClientProcess implements AutoCloseable {
 	 */
 	long[] stop() {
 		this.process.send("stop");
-		return answer("stopped");
+		return awaitReply("stopped");
 	}
 
 	/**
@@ -76,7 +76,7 @@ final class ClientProcess implements AutoCloseable {
 	 */
 	void probe() {
 		this.process.send("probe");
-		answer("probed");
+		awaitReply("probed");
 	}
 
 	/**
@@ -84,7 +84,7 @@ final class ClientProcess implements AutoCloseable {
 	 */
 	void hold(int count) {
 		this.process.send("hold " + count);
-		answer("hold");
+		awaitReply("hold");
 	}
 
 	/**
@@ -118,12 +118,12 @@ final class ClientProcess implements AutoCloseable {
 		this.process.kill();
 	}
 
-	private long[] ask(String question) {
-		this.process.send(question);
-		return answer(question);
+	private long[] ask(String command) {
+		this.process.send(command);
+		return awaitReply(command);
 	}
 
-	private long[] answer(String begin) {
+	private long[] awaitReply(String begin) {
 		String[] words = this.process.awaitLine((line) -> line.startsWith(begin), TIMEOUT).split(" ");
 		long[] numbers = new long[words.length - 1];
 		for (int i = 0; i < numbers.length; i++) {

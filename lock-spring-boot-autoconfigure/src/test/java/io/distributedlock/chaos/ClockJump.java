@@ -43,8 +43,8 @@ final class ClockJump {
 			""";
 
 	/**
-	 * Returns all keys of locks with their values. These keys are strings, but not fences
-	 * or turns.
+	 * Returns all keys of locks with their values. These keys are strings, but not
+	 * counter keys or turns.
 	 */
 	private static final String LOCKS = """
 			local locks = {}
@@ -129,10 +129,10 @@ final class ClockJump {
 	}
 
 	private static List<Entry> locks(RedisServerProcess server) {
-		List<?> answer = (List<?>) Objects.requireNonNull(server.cli("EVAL", LOCKS, "0"));
+		List<?> reply = (List<?>) Objects.requireNonNull(server.cli("EVAL", LOCKS, "0"));
 		List<Entry> entries = new ArrayList<>();
-		for (int i = 0; i < answer.size(); i += 2) {
-			entries.add(new Entry((String) answer.get(i), (String) answer.get(i + 1)));
+		for (int i = 0; i < reply.size(); i += 2) {
+			entries.add(new Entry((String) reply.get(i), (String) reply.get(i + 1)));
 		}
 		return entries;
 	}

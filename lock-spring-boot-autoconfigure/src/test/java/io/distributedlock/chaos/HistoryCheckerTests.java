@@ -118,7 +118,7 @@ class HistoryCheckerTests {
 	}
 
 	@Test
-	void anyOrderOfTokensIsAcceptedForConcurrentQuestions() {
+	void anyOrderOfTokensIsAcceptedForConcurrentRequests() {
 		hold("a", 5, 0, 10, 12);
 		hold("b", 4, 9, 15, 30);
 		assertThat(check().violations()).isEmpty();

@@ -48,8 +48,8 @@ final class HoldRecorder {
 	}
 
 	/**
-	 * Hold a lock and check it repeatedly. If the answer is yes, the lock was held at the
-	 * moment before the question, even if this JVM was suspended meanwhile.
+	 * Hold a lock and check it repeatedly. If a check succeeds, the lock was held at the
+	 * moment before that check, even if this JVM was suspended meanwhile.
 	 */
 	void hold(LockSpec spec, LockLease lease, long asked, Duration time) throws InterruptedException {
 		long id = ids.incrementAndGet();

@@ -30,7 +30,7 @@ record LockTokenChecker(Collection<Interval> doubts, Duration lifetime) {
 		List<String> violations = new ArrayList<>();
 		List<Hold> unexplained = new ArrayList<>(history.uses());
 		Map<String, List<Hold>> holds = history.holds().stream().collect(Collectors.groupingBy(Hold::key));
-		for (Events token : Events.bySubject(history.events())) {
+		for (Timeline token : Timeline.bySubject(history.events())) {
 			token.times(Kind.MADE).forEach((made) -> {
 				String[] name = token.subject().split("#");
 				List<String> keys = List.of(name[0].split(","));
@@ -48,7 +48,7 @@ record LockTokenChecker(Collection<Interval> doubts, Duration lifetime) {
 		return violations;
 	}
 
-	private void checkLifetime(Events token, Interval made, List<Hold> holds, List<String> violations) {
+	private void checkLifetime(Timeline token, Interval made, List<Hold> holds, List<String> violations) {
 		long end = earliestEnd(token);
 		holds.stream()
 			.filter((hold) -> hold.belief().to() > made.to() && Math.max(hold.belief().from(), made.to()) < end)
@@ -57,7 +57,7 @@ record LockTokenChecker(Collection<Interval> doubts, Duration lifetime) {
 					(hold) -> violations.add("A holder beside the lock token %s: %s".formatted(token.subject(), hold)));
 	}
 
-	private void checkRefusals(Events token, Interval made, List<String> violations) {
+	private void checkRefusals(Timeline token, Interval made, List<String> violations) {
 		long end = earliestEnd(token);
 		token.times(Kind.INVALID)
 			.filter((call) -> call.to() < end && isCertain(made, call.to()))
@@ -65,7 +65,7 @@ record LockTokenChecker(Collection<Interval> doubts, Duration lifetime) {
 				.formatted(token.subject(), Duration.ofNanos(end - call.to()))));
 	}
 
-	private void checkRelease(Events token, Interval made, List<Hold> uses, List<String> violations) {
+	private void checkRelease(Timeline token, Interval made, List<Hold> uses, List<String> violations) {
 		uses.stream()
 			.filter((use) -> token.times(Kind.RELEASED).anyMatch((release) -> release.to() < use.asked()))
 			.filter((use) -> isCertain(made, use.belief().from()))
@@ -74,9 +74,9 @@ record LockTokenChecker(Collection<Interval> doubts, Duration lifetime) {
 
 	/**
 	 * Return the earliest time at which a lock token may end. A use counts the remaining
-	 * time from when it asked for it, so it can take off as much as its question took.
+	 * time from when it asked for it, so it can take off as much as its request took.
 	 */
-	private long earliestEnd(Events token) {
+	private long earliestEnd(Timeline token) {
 		long expiry = token.times(Kind.MADE, Kind.EXTENDED).mapToLong(Interval::from).max().orElseThrow()
 				+ this.lifetime.toNanos() - token.times(Kind.OPENED).mapToLong((call) -> call.to() - call.from()).sum();
 		return token.times(Kind.RELEASING).mapToLong(Interval::from).reduce(expiry, Math::min);

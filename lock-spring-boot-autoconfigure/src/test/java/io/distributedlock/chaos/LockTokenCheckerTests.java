@@ -42,7 +42,7 @@ class LockTokenCheckerTests {
 	}
 
 	@Test
-	void useMayShortenTheLockTokenByTheTimeOfItsQuestion() {
+	void useMayShortenTheLockTokenByTheTimeOfItsRequest() {
 		add(Kind.OPENED, 30, 40);
 		hold("a", "k", 100);
 		assertThat(check()).isEmpty();

@@ -17,7 +17,7 @@ record OnceChecker(Collection<Interval> doubts, Duration period) {
 
 	List<String> check(History history) {
 		List<String> violations = new ArrayList<>();
-		for (Events order : Events.bySubject(history.events())) {
+		for (Timeline order : Timeline.bySubject(history.events())) {
 			order.times(Kind.MARKED)
 				.forEach((success) -> order.times(Kind.RAN)
 					.filter((run) -> isDuplicate(run, success))

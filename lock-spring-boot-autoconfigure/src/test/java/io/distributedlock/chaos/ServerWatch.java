@@ -152,7 +152,7 @@ final class ServerWatch implements AutoCloseable {
 	 * A check of a server.
 	 *
 	 * @param begin when the server was asked
-	 * @param end when the server had answered
+	 * @param end when the server had replied
 	 * @param state a value that changes when the server may have forgotten locks
 	 * @param master whether it is a master
 	 */

@@ -36,8 +36,8 @@ class SoakIntegrationTests {
 	private static final int SAMPLES = 30;
 
 	/**
-	 * The part of the time that passes before the first comparison. Fences stay for a
-	 * minute after the last use of their locks, so their number grows for that long.
+	 * The part of the time that passes before the first comparison. Counter keys stay for
+	 * a minute after the last use of their locks, so their number grows for that long.
 	 */
 	private static final int FIRST_SAMPLE = 6;
 

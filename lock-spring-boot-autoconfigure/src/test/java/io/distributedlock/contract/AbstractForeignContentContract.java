@@ -111,9 +111,9 @@ public abstract class AbstractForeignContentContract {
 	@ParameterizedTest
 	@ValueSource(strings = { "9223372036854775807", "-9223372036854775808", "9007199254740992", "9007199254740991",
 			"9999999999999999", "1e300", "inf", "nan", "0x10", "no number", "", "+", "-1", "1.5" })
-	void lockWithAnInvalidFenceGetsValidTokens(String fence) {
-		String key = "fence-" + fence.hashCode();
-		write("SET", "lock:{%s}:fence".formatted(key), fence);
+	void lockWithAnInvalidCounterKeyGetsValidTokens(String value) {
+		String key = "fence-" + value.hashCode();
+		write("SET", "lock:{%s}:fence".formatted(key), value);
 		long latest = 0;
 		for (int i = 0; i < 3; i++) {
 			LockLease lease = this.locks.acquire(LockSpec.of(key));

@@ -49,7 +49,7 @@ class LeaseOperationsTests {
 
 	private static final Duration LONG = Duration.ofMinutes(10);
 
-	private static final Duration SHORTEST_HOLD = Duration.ofSeconds(3);
+	private static final Duration MIN_HOLD = Duration.ofSeconds(3);
 
 	private final ControlledStore store = new ControlledStore();
 
@@ -147,7 +147,7 @@ class LeaseOperationsTests {
 	@Test
 	void renewalOvertakenByTheReleaseDoesNotProlongTheMinHold() {
 		this.store.renew = Fate.DELAY_REQUEST;
-		LockLease lease = this.template.acquire(this.spec.withTtl(SHORTEST_HOLD).withMinHold(SHORTEST_HOLD));
+		LockLease lease = this.template.acquire(this.spec.withTtl(MIN_HOLD).withMinHold(MIN_HOLD));
 		await().until(() -> !this.store.renewals.isEmpty());
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
 		this.store.replyToAll();
@@ -156,7 +156,7 @@ class LeaseOperationsTests {
 
 	@Test
 	void renewalWithoutAReplyDoesNotProlongTheMinHold() {
-		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(SHORTEST_HOLD));
+		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(MIN_HOLD));
 		this.store.renew = Fate.FAIL_LATE;
 		this.store.engine.checkAll();
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
@@ -170,19 +170,19 @@ class LeaseOperationsTests {
 	 */
 	@Test
 	void renewalOnABrokenConnectionDoesNotKeepTheLockForLongerThanItsMinHold() {
-		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(SHORTEST_HOLD));
+		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(MIN_HOLD));
 		this.store.renew = Fate.FAIL_LATE;
 		this.store.engine.checkAll();
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
 		this.store.replyToAll();
 		await().until(() -> this.store.kept.size() == 2);
 		this.store.locks.renew(List.of(new LeaseRequest("k", this.store.holder("k"), LONG)));
-		await().until(() -> state().remaining().compareTo(SHORTEST_HOLD) <= 0);
+		await().until(() -> state().remaining().compareTo(MIN_HOLD) <= 0);
 	}
 
 	@Test
 	void requestAfterLostMessagesDoesNotProlongTheMinHold() {
-		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(SHORTEST_HOLD));
+		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(MIN_HOLD));
 		this.store.renew = Fate.DELAY_REQUEST;
 		this.store.engine.checkAll();
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
@@ -193,7 +193,7 @@ class LeaseOperationsTests {
 	@Test
 	void extensionOvertakenByTheReleaseDoesNotProlongTheMinHold() throws Exception {
 		LockLease lease = this.template
-			.acquire(this.spec.withTtl(Duration.ofSeconds(2)).withMinHold(SHORTEST_HOLD).withRenew(false));
+			.acquire(this.spec.withTtl(Duration.ofSeconds(2)).withMinHold(MIN_HOLD).withRenew(false));
 		this.store.renew = Fate.DELAY_REQUEST;
 		Future<Boolean> extension = this.threads.submit(() -> lease.extend(LONG));
 		await().until(() -> !this.store.renewals.isEmpty());
@@ -241,7 +241,7 @@ class LeaseOperationsTests {
 
 	private void assertKeptForTheRestOfTheMinHold() {
 		await().until(() -> this.store.kept.size() == 2);
-		assertThat(state().remaining()).isLessThanOrEqualTo(SHORTEST_HOLD);
+		assertThat(state().remaining()).isLessThanOrEqualTo(MIN_HOLD);
 	}
 
 	@Test

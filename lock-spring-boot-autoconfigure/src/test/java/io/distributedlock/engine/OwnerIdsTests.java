@@ -16,25 +16,25 @@ import static org.assertj.core.api.Assertions.within;
 class OwnerIdsTests {
 
 	@Test
-	void tokenNamesApplicationHostAndProcess() {
-		OwnerIds tokens = new OwnerIds("my orders:app#1");
-		assertThat(OwnerIds.describe(tokens.next(), null)).satisfies((holder) -> {
+	void ownerIdNamesApplicationHostAndProcess() {
+		OwnerIds ownerIds = new OwnerIds("my orders:app#1");
+		assertThat(OwnerIds.describe(ownerIds.next(), null)).satisfies((holder) -> {
 			assertThat(holder.application()).isEqualTo("my_orders_app_1");
 			assertThat(holder.host()).matches("[\\w.-]+");
 			assertThat(holder.pid()).isEqualTo(ProcessHandle.current().pid());
 			assertThat(holder.since()).isNull();
-			assertThat(tokens.instance()).startsWith(holder.instance() + ":");
+			assertThat(ownerIds.instance()).startsWith(holder.instance() + ":");
 		});
 	}
 
 	@Test
-	void tokensDifferWithinAndBetweenInstances() {
+	void ownerIdsDifferWithinAndBetweenInstances() {
 		OwnerIds one = new OwnerIds("app");
 		OwnerIds two = new OwnerIds("app");
-		Set<String> tokens = new HashSet<>();
+		Set<String> ownerIds = new HashSet<>();
 		for (int i = 0; i < 1000; i++) {
-			assertThat(tokens.add(one.next())).isTrue();
-			assertThat(tokens.add(two.next())).isTrue();
+			assertThat(ownerIds.add(one.next())).isTrue();
+			assertThat(ownerIds.add(two.next())).isTrue();
 		}
 	}
 
@@ -45,16 +45,16 @@ class OwnerIdsTests {
 
 	@Test
 	void descriptionOfAHolderSaysSinceWhenItHasTheLock() {
-		String token = new OwnerIds("app").next();
-		Instant since = OwnerIds.describe(token, Duration.ofMinutes(1)).since();
+		String ownerId = new OwnerIds("app").next();
+		Instant since = OwnerIds.describe(ownerId, Duration.ofMinutes(1)).since();
 		assertThat(since).isCloseTo(Instant.now().minus(Duration.ofMinutes(1)), within(5, ChronoUnit.SECONDS));
 	}
 
 	@ParameterizedTest
 	@ValueSource(strings = { "x", "", "secret:token", "a@b", "a@b/1:no-count", ":#@", "8b0c63ad-0f2c", "a@b/c:d#1",
 			"a@b/99999999999999999999:d#1" })
-	void tokenOfAnotherProgramIsNotShown(String token) {
-		assertThat(OwnerIds.describe(token, Duration.ZERO)).isNull();
+	void ownerIdOfAnotherProgramIsNotShown(String ownerId) {
+		assertThat(OwnerIds.describe(ownerId, Duration.ZERO)).isNull();
 	}
 
 }

@@ -13,7 +13,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 class WaiterTests {
 
 	@Test
-	void errorBlamesAnotherProgramOnlyIfItsTokenWasSeen() {
+	void errorBlamesAnotherProgramOnlyIfItsOwnerIdWasSeen() {
 		LockSpec spec = LockSpec.of("k");
 		Waiter waiter = new Waiter(QueueKey.of(spec, LockSettings.defaults()), spec, null, 0, 0);
 		assertThat(waiter.notAcquired(0, null, List.of())).hasMessageContaining("other callers came first");

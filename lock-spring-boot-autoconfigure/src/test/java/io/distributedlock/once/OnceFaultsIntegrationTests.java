@@ -64,7 +64,7 @@ class OnceFaultsIntegrationTests {
 	}
 
 	@Nested
-	class Standalone extends Faults {
+	class Standalone extends FaultContract {
 
 		Standalone() {
 			super(1);
@@ -79,7 +79,7 @@ class OnceFaultsIntegrationTests {
 	}
 
 	@Nested
-	class Redlock extends Faults {
+	class Redlock extends FaultContract {
 
 		Redlock() {
 			super(3);
@@ -111,7 +111,7 @@ class OnceFaultsIntegrationTests {
 	}
 
 	@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-	abstract static class Faults {
+	abstract static class FaultContract {
 
 		final List<RedisServerProcess> servers;
 
@@ -125,7 +125,7 @@ class OnceFaultsIntegrationTests {
 
 		private LockTemplate there;
 
-		Faults(int nodes) {
+		FaultContract(int nodes) {
 			this.servers = IntStream.range(0, nodes).mapToObj((i) -> RedisServerProcess.start()).toList();
 			this.proxies = this.servers.stream().map(FaultProxy::new).toList();
 		}

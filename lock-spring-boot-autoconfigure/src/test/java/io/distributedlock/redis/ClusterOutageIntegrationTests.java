@@ -147,7 +147,7 @@ class ClusterOutageIntegrationTests {
 
 	@ParameterizedTest
 	@EnumSource(value = NetworkFault.class, names = { "CUT", "PARTITIONED" })
-	void questionsToOtherMastersAreAnswered(NetworkFault fault) throws Exception {
+	void requestsToOtherMastersGetReplies(NetworkFault fault) throws Exception {
 		fault.inject(network);
 		List<AcquireReply> replies = get(this.store.recheck(List.of(unreachable, healthy)));
 		assertThat(replies).satisfiesExactly(
@@ -157,7 +157,7 @@ class ClusterOutageIntegrationTests {
 	}
 
 	@Test
-	void renewalFailsWithTheCauseWhenNoMasterAnswers() throws Exception {
+	void renewalFailsWithTheCauseWhenNoMasterReplies() throws Exception {
 		keepSilentConnections();
 		LeaseRequest another = requestOn(cluster.nodes().get(1), 2);
 		network.freeze();

@@ -101,7 +101,7 @@ class ClusterReplicationIntegrationTests {
 		finally {
 			replica.resume();
 		}
-		// The token that nobody got does not keep the lock
+		// The lock token that nobody got does not keep the lock
 		this.template.acquire(spec).close();
 	}
 
@@ -116,7 +116,7 @@ class ClusterReplicationIntegrationTests {
 			.filter((each) -> !each.equals(from))
 			.findFirst()
 			.orElseThrow();
-		// The fence would have to be moved, too
+		// The counter key would have to be moved, too
 		from.flushAll();
 		String target = String.valueOf(to.cli("CLUSTER", "MYID"));
 		// Otherwise the claim of the new node is no newer than that of the old one

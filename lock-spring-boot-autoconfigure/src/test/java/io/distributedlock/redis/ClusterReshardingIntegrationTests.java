@@ -95,15 +95,15 @@ class ClusterReshardingIntegrationTests {
 	}
 
 	@Test
-	void fenceThatIsAheadOfTheClockIsKeptUntilTheClockHasCaughtUp() {
-		String fence = LOCK + ":fence";
+	void counterKeyThatIsAheadOfTheClockIsKeptUntilTheClockHasCaughtUp() {
+		String counterKey = LOCK + ":fence";
 		long tenHoursAhead = (System.currentTimeMillis() + Duration.ofHours(10).toMillis()) * 1000;
-		this.source.cli("SET", fence, Long.toString(tenHoursAhead));
+		this.source.cli("SET", counterKey, Long.toString(tenHoursAhead));
 		begin();
 		try (LockLease lease = this.here.acquire(PATIENT)) {
 			assertThat(lease.fencingToken()).isGreaterThan(tenHoursAhead);
 		}
-		Object kept = this.source.cli("PTTL", fence);
+		Object kept = this.source.cli("PTTL", counterKey);
 		end();
 		assertThat(Duration.ofMillis((Long) kept)).isGreaterThan(Duration.ofHours(9));
 	}

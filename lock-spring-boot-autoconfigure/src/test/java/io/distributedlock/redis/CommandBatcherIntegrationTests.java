@@ -84,7 +84,7 @@ class CommandBatcherIntegrationTests {
 
 	@Test
 	@Tag("full")
-	void eachLockOfACallGetsTheFenceForItsOwnTokensAndTtl() throws Exception {
+	void eachLockOfACallGetsTheCounterKeyForItsOwnTokensAndTtl() throws Exception {
 		long ahead = TimeUnit.MILLISECONDS.toMicros(System.currentTimeMillis() + 600_000);
 		this.redis.cli("SET", "lock:{own1}:fence", Long.toString(ahead));
 		List<AcquireReply> replies = inOneCall(own(1), new LeaseRequest("own2", "instance#2", Duration.ofHours(1)),
@@ -99,7 +99,7 @@ class CommandBatcherIntegrationTests {
 	}
 
 	@Test
-	void unusableFenceLeavesNoLockAndDoesNotFailOthersInItsCall() throws Exception {
+	void unusableCounterKeyLeavesNoLockAndDoesNotFailOthersInItsCall() throws Exception {
 		this.redis.cli("LPUSH", "lock:{own2}:fence", "not a fence");
 		assertThat(inOneCall(own(1), own(2), own(3))).hasExactlyElementsOfTypes(AcquireReply.Granted.class,
 				AcquireReply.Failed.class, AcquireReply.Granted.class);
@@ -138,7 +138,7 @@ class CommandBatcherIntegrationTests {
 	}
 
 	@Test
-	void failedQuestionDoesNotFailOthersAskedWithIt() throws Exception {
+	void failedRequestDoesNotFailOthersSentWithIt() throws Exception {
 		this.redis.cli("LPUSH", "lock:{foreign}", "not a lock");
 		List<AcquireReply> replies = get(
 				this.store.recheck(List.of(own(1), new LeaseRequest("foreign", "instance#x", TTL), own(2)))

@@ -139,12 +139,12 @@ class CommandBatcherTests {
 	}
 
 	/**
-	 * Return an answer that fails because the connection is lost.
+	 * Return a reply that fails because the connection is lost.
 	 */
 	private static RedisFuture<Object> lost(Executor thread) {
-		AsyncCommand<byte[], byte[], Object> answer = new AsyncCommand<>(new Command<>(CommandType.EVAL, null));
-		thread.execute(() -> answer.completeExceptionally(new RedisException("Connection disconnected")));
-		return answer;
+		AsyncCommand<byte[], byte[], Object> reply = new AsyncCommand<>(new Command<>(CommandType.EVAL, null));
+		thread.execute(() -> reply.completeExceptionally(new RedisException("Connection disconnected")));
+		return reply;
 	}
 
 	@SuppressWarnings("unchecked")

@@ -64,9 +64,8 @@ class LockConnectionTests {
 				new RedisCommandExecutionException("WRONGPASS invalid username-password pair"));
 		assertThat(this.connection.failed(lost)).hasMessageContaining("WRONGPASS")
 			.hasMessageContaining("Check the user name and password");
-		LockStoreException answer = RedisErrors
-			.translate(new RedisCommandExecutionException("OOM command not allowed"));
-		assertThat(this.connection.failed(answer)).isSameAs(answer);
+		LockStoreException reply = RedisErrors.translate(new RedisCommandExecutionException("OOM command not allowed"));
+		assertThat(this.connection.failed(reply)).isSameAs(reply);
 	}
 
 	private String connect() {

@@ -34,7 +34,7 @@ public final class LockingJvm {
 
 	/**
 	 * Take the port of Redis as argument and lines of {@code hold <key> <ttl>},
-	 * {@code keep <key> <ttl> <shortest hold>} and
+	 * {@code keep <key> <ttl> <minHold>} and
 	 * {@code contend <key> <threads> <milliseconds> <fair>} from the standard input.
 	 */
 	public static void main(String[] arguments) {
@@ -75,7 +75,7 @@ public final class LockingJvm {
 	}
 
 	/**
-	 * Release the lock before its shortest hold is over.
+	 * Release the lock before its {@code minHold} is over.
 	 */
 	private void keep(LockSpec spec) {
 		System.out.println("kept " + this.locks.acquire(spec).release());
@@ -121,7 +121,7 @@ public final class LockingJvm {
 			return this.locks.tryAcquire(spec);
 		}
 		catch (LockStoreUnavailableException ex) {
-			// On a busy machine, Redis may not answer in such a short time
+			// On a busy machine, Redis may not reply in such a short time
 			return Optional.empty();
 		}
 	}

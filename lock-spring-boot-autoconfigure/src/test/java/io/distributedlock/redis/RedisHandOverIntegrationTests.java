@@ -143,8 +143,8 @@ class RedisHandOverIntegrationTests {
 		held.close();
 		await().until(() -> waiters.stream().anyMatch(Future::isDone));
 		await().during(Duration.ofMillis(200)).until(() -> waiters.stream().filter(Future::isDone).count() == 1);
-		// The release, the questions of the first waiter and of the next one, and the
-		// questions and notes of each second
+		// The release, the requests of the first waiter and of the next one, and the
+		// requests and notes of each second
 		assertThat(this.redis.commandCalls()).containsEntry("publish", 1L)
 			.hasEntrySatisfying("evalsha", (calls) -> assertThat(calls).isBetween(3L,
 					9 + 3 * Duration.ofNanos(System.nanoTime() - start).toSeconds()));
@@ -205,7 +205,7 @@ class RedisHandOverIntegrationTests {
 	}
 
 	@Test
-	void shortestHoldEndsInTimeEvenIfItsJvmWasKilled() throws Exception {
+	void minHoldEndsInTimeEvenIfItsJvmWasKilled() throws Exception {
 		makeReadyToQueue();
 		JavaProcess jvm = jvm();
 		jvm.send("keep k PT60S PT2S");
@@ -327,7 +327,7 @@ class RedisHandOverIntegrationTests {
 
 	/**
 	 * The other program is like the registry of Spring Integration: all of its threads
-	 * use one token, one follows the other at once, and they ask ten times a second.
+	 * use one owner ID, one follows the other at once, and they ask ten times a second.
 	 */
 	@Test
 	void waiterGetsItsShareOfTurnsBesideAnotherProgram() throws Exception {

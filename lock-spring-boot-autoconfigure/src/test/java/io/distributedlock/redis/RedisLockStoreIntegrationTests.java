@@ -78,7 +78,7 @@ class RedisLockStoreIntegrationTests {
 
 	@Test
 	@Tag("full")
-	void fenceLastsAsLongAsARenewedLock() {
+	void counterKeyLastsAsLongAsARenewedLock() {
 		RedisLockStore store = new RedisLockStore(TestStores.factory(this.redis), "lock:", Duration.ofMillis(1));
 		RedisLockTemplate brief = new RedisLockTemplate(store, LockSettings.defaults());
 		brief.start();
@@ -128,7 +128,7 @@ class RedisLockStoreIntegrationTests {
 
 	@Test
 	@Tag("full")
-	void redisIsEmptyAfterTheFencesHaveExpired() {
+	void redisIsEmptyAfterTheCounterKeysHaveExpired() {
 		RedisLockTemplate brief = new RedisLockTemplate(
 				new RedisLockStore(TestStores.factory(this.redis), "brief:", Duration.ofMillis(200)),
 				LockSettings.defaults());
@@ -226,7 +226,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
-	void fencingTokensRiseEvenIfTheFenceIsAheadOfTheClock() {
+	void fencingTokensRiseEvenIfTheCounterKeyIsAheadOfTheClock() {
 		long ahead = 4_000_000_000_000_000L;
 		this.redis.cli("SET", "lock:{42}:fence", Long.toString(ahead));
 		LockLease first = this.template.acquire(SPEC);
@@ -238,7 +238,7 @@ class RedisLockStoreIntegrationTests {
 	}
 
 	@Test
-	void fenceAheadOfTheClockIsKeptUntilTheClockHasCaughtUp() {
+	void counterKeyAheadOfTheClockIsKeptUntilTheClockHasCaughtUp() {
 		long ahead = TimeUnit.MILLISECONDS.toMicros(System.currentTimeMillis() + 10_000);
 		this.redis.cli("SET", "lock:{42}:fence", Long.toString(ahead));
 		this.template.acquire(SPEC).close();
@@ -270,7 +270,7 @@ class RedisLockStoreIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "lock:{42}:queue", "lock:{42}:fence" })
-	void acquisitionLeavesNoLockIfItsQueueOrFenceHasAnotherType(String key) {
+	void acquisitionLeavesNoLockIfItsQueueOrCounterKeyHasAnotherType(String key) {
 		this.redis.cli("HSET", key, "field", "value");
 		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> this.template.acquire(SPEC))
 			.isNotInstanceOf(LockStoreUnavailableException.class)

@@ -89,11 +89,11 @@ class ReplicatedHandOverIntegrationTests {
 		}
 	}
 
-	private static Object release(RedisServerProcess server, String channels, String lock, String fence, String queue,
-			String owner) {
+	private static Object release(RedisServerProcess server, String channels, String lock, String counterKey,
+			String queue, String owner) {
 		LuaScript release = LockScripts.of(channels, Duration.ofMinutes(1), 64).run();
-		Object reply = server.cli("EVAL", new String(release.source(), StandardCharsets.UTF_8), "3", lock, fence, queue,
-				"release", owner, "0");
+		Object reply = server.cli("EVAL", new String(release.source(), StandardCharsets.UTF_8), "3", lock, counterKey,
+				queue, "release", owner, "0");
 		return (reply instanceof List<?> replies) ? replies.get(0) : reply;
 	}
 

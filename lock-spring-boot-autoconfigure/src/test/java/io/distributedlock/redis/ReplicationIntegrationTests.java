@@ -298,7 +298,7 @@ class ReplicationIntegrationTests {
 
 	/**
 	 * Each silence is noticed after a second, and a caller that does not wait has two
-	 * seconds for its answer.
+	 * seconds for its reply.
 	 */
 	@Test
 	void connectionsDroppedByALoadBalancerAreReplacedWithinTheNextCall() {

@@ -309,7 +309,7 @@ class SharedLocksIntegrationTests {
 	}
 
 	@Test
-	void readersDoNotJoinAnotherProgramWhoseTokenLooksShared() {
+	void readersDoNotJoinAnotherProgramWhoseOwnerIdLooksShared() {
 		this.redis.cli("SET", KEY, "ab#cd~", "NX", "PX", "10000");
 		assertThat(this.store.acquire(request("r~"), false).toCompletableFuture().join()).isInstanceOf(Busy.class);
 		assertThat(this.redis.cli("GET", KEY)).isEqualTo("ab#cd~");

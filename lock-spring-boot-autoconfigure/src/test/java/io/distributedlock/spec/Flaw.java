@@ -44,9 +44,9 @@ record Flaw(String module, String configuration, String name, String violated, i
 	}
 
 	/**
-	 * A flaw of the model in which time passes, so that nodes forget their fences.
+	 * A flaw of the model in which time passes, so that nodes forget their counter keys.
 	 */
-	static Flaw ofFences(String name) {
+	static Flaw ofCounterKeys(String name) {
 		return new Flaw("Redlock", "RedlockFences", name, FENCING, 0);
 	}
 

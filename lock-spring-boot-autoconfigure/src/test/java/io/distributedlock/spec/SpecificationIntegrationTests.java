@@ -50,8 +50,8 @@ class SpecificationIntegrationTests {
 	 */
 	static Stream<Flaw> mistakes() {
 		return Stream.of(Flaw.ofRedlock("AnyToken", Flaw.FENCING), Flaw.ofRedlock("AskAfterRelease", "NothingIsLeft"),
-				Flaw.ofRedlock("ForgetExtension", "NothingIsLeft"), Flaw.ofFences("ForgetFenceAhead"),
-				Flaw.ofFences("ForgetFenceEarly"), Flaw.ofFences("ProposeBehindTime"),
+				Flaw.ofRedlock("ForgetExtension", "NothingIsLeft"), Flaw.ofCounterKeys("ForgetFenceAhead"),
+				Flaw.ofCounterKeys("ForgetFenceEarly"), Flaw.ofCounterKeys("ProposeBehindTime"),
 				Flaw.ofRedlock("CountFromArrival", Flaw.EXCLUSION),
 				Flaw.ofRedlock("CountFromALaterQuestion", Flaw.QUORUM), Flaw.ofRedlock("CountOldVotes", Flaw.QUORUM),
 				Flaw.ofRedlock("HalfIsEnough", Flaw.EXCLUSION), Flaw.ofRedlock("NoQuarantine", Flaw.EXCLUSION),

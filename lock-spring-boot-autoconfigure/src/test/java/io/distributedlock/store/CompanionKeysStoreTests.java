@@ -244,13 +244,13 @@ class CompanionKeysStoreTests {
 	}
 
 	@Test
-	void tokenNamesTheFormerKeysThatFitAndKeepsItsPermits() {
-		String token = FormerKeyOwnerIds.naming("app@host/1:x-y#17~5", List.of("ü #~+\n", "x".repeat(250), FORMER));
-		assertThat(FormerKeyOwnerIds.namedBy(token)).containsExactly("ü #~+\n", FORMER);
-		assertThat(NoteText.field(token)).isEqualTo(token);
-		String onFormer = FormerKeyOwnerIds.forFormerKey(token, 3, 1);
+	void ownerIdNamesTheFormerKeysThatFitAndKeepsItsPermits() {
+		String ownerId = FormerKeyOwnerIds.naming("app@host/1:x-y#17~5", List.of("ü #~+\n", "x".repeat(250), FORMER));
+		assertThat(FormerKeyOwnerIds.namedBy(ownerId)).containsExactly("ü #~+\n", FORMER);
+		assertThat(NoteText.field(ownerId)).isEqualTo(ownerId);
+		String onFormer = FormerKeyOwnerIds.forFormerKey(ownerId, 3, 1);
 		assertThat(LeaseRequest.permits(onFormer)).isEqualTo(5);
-		assertThat(FormerKeyOwnerIds.ownerOf(onFormer)).isEqualTo(token);
+		assertThat(FormerKeyOwnerIds.ownerOf(onFormer)).isEqualTo(ownerId);
 		assertThat(List.of("secret", "a#1=x", "a#1=,", onFormer)).flatMap(FormerKeyOwnerIds::namedBy).isEmpty();
 	}
 

@@ -19,7 +19,7 @@ class DockerRedisIntegrationTests {
 	private static final DockerRedis redis = new DockerRedis();
 
 	@Test
-	void serverInAContainerAnswers() {
+	void serverInAContainerReplies() {
 		assertThat(redis.cli("PING")).isEqualTo("PONG");
 	}
 

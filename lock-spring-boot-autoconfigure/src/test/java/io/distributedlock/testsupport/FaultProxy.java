@@ -257,7 +257,7 @@ public final class FaultProxy implements RedisEndpoint, AutoCloseable {
 	}
 
 	/**
-	 * Close the connection with RST when the server has answered a matching request,
+	 * Close the connection with RST when the server has replied to a matching request,
 	 * instead of passing on the reply.
 	 * @param request matches the requests
 	 */

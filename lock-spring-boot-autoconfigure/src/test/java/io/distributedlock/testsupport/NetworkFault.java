@@ -45,7 +45,7 @@ public enum NetworkFault {
 	},
 
 	/**
-	 * Requests are processed and never answered.
+	 * Requests are processed, but get no reply.
 	 */
 	LOSING_REPLIES {
 

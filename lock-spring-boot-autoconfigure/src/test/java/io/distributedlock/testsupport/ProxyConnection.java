@@ -29,7 +29,7 @@ final class ProxyConnection {
 	private static final int HISTORY = 1000;
 
 	/**
-	 * Commands whose answers are sent like published messages, and not in order.
+	 * Commands whose replies are sent like published messages, and not in order.
 	 */
 	private static final Pattern SUBSCRIPTION = Pattern.compile("(?is)[PS]?(UN)?SUBSCRIBE( .*)?");
 

@@ -56,7 +56,7 @@ public final class RedisServerProcess implements RedisEndpoint, AutoCloseable {
 	}
 
 	/**
-	 * Start a server on a free port and wait until it answers.
+	 * Start a server on a free port and wait until it replies.
 	 * @param extraArguments further options, for example
 	 * {@code "--requirepass", "secret"}; a configuration file may come first
 	 * @return the running server, to be closed by the caller
@@ -121,15 +121,15 @@ public final class RedisServerProcess implements RedisEndpoint, AutoCloseable {
 	}
 
 	/**
-	 * Freeze the server with SIGSTOP: connections are accepted, but commands are not
-	 * answered.
+	 * Freeze the server with SIGSTOP: connections are accepted, but commands get no
+	 * reply.
 	 */
 	public void pause() {
 		this.process.pause();
 	}
 
 	/**
-	 * Resume a paused server, which then answers the commands that it received in the
+	 * Resume a paused server, which then replies to the commands that it received in the
 	 * meantime.
 	 */
 	public void resume() {
@@ -242,7 +242,7 @@ public final class RedisServerProcess implements RedisEndpoint, AutoCloseable {
 				.pollDelay(Duration.ZERO)
 				.pollInterval(Duration.ofMillis(2))
 				.atMost(START_TIMEOUT)
-				.until(() -> !child.isAlive() || answers(child));
+				.until(() -> !child.isAlive() || replies(child));
 			if (child.isAlive()) {
 				return child;
 			}
@@ -272,7 +272,7 @@ public final class RedisServerProcess implements RedisEndpoint, AutoCloseable {
 		}
 	}
 
-	private boolean answers(ChildProcess child) {
+	private boolean replies(ChildProcess child) {
 		try {
 			return ("" + cli("INFO", "server")).contains("process_id:" + child.pid());
 		}

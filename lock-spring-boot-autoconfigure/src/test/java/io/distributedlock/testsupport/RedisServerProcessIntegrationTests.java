@@ -51,7 +51,7 @@ class RedisServerProcessIntegrationTests {
 	}
 
 	@Test
-	void pausedServerAnswersWhenItIsResumed() {
+	void pausedServerRepliesWhenItIsResumed() {
 		try (RedisServerProcess server = RedisServerProcess.start();
 				RespClient client = new RespClient(server, SHORT)) {
 			server.pause();

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 record RespMessage(byte[] raw, @Nullable Object value) {
 
 	/**
-	 * Return whether the message answers no request, as published messages do in RESP 3.
+	 * Return whether the message is no reply to a request, as published messages do in
+	 * RESP 3.
 	 * @return {@code true} for a push message
 	 */
 	boolean isPush() {

@@ -89,7 +89,7 @@ public final class SampleInstance implements AutoCloseable {
 			command.addAll(List.of("--server.port=0", "--server.address=127.0.0.1"));
 			// A POST fails on a kept connection that the server is about to close
 			command.add("--server.tomcat.max-keep-alive-requests=1");
-			// Tests may share the machine with others and make Redis answer late
+			// Tests may share the machine with others and make Redis reply late
 			command.add("--distributed-lock.response-timeout=1s");
 			command.addAll(List.of(arguments));
 			ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true)

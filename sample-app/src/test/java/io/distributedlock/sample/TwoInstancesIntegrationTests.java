@@ -42,14 +42,14 @@ class TwoInstancesIntegrationTests {
 
 	@AfterEach
 	void noLockIsLeftBehind() {
-		List<String> fences = instances.redis()
+		List<String> counterKeys = instances.redis()
 			.keys("lock:*")
 			.stream()
 			.filter((key) -> !key.startsWith("lock:{leader::") && !key.startsWith("lock:{stock-check}"))
 			.filter((key) -> !key.endsWith(":notes"))
 			.toList();
-		assertThat(fences).allMatch((key) -> key.endsWith(":fence"));
-		assertThat(fences).allSatisfy((key) -> assertThat(instances.redis().pttl(key)).isPositive());
+		assertThat(counterKeys).allMatch((key) -> key.endsWith(":fence"));
+		assertThat(counterKeys).allSatisfy((key) -> assertThat(instances.redis().pttl(key)).isPositive());
 	}
 
 	@Test
@@ -109,7 +109,7 @@ class TwoInstancesIntegrationTests {
 			.until(() -> instances.second().post("/orders/42/pay"), (again) -> again.statusCode() != 423);
 		assertThat(later.statusCode()).as(later.body()).isEqualTo(200);
 		assertThat(Duration.ofNanos(System.nanoTime() - lockedAt)).isGreaterThan(Duration.ofMillis(4900));
-		// A grant comes with a block of tokens, of which the fence is the last
+		// A grant comes with a block of tokens, of which the counter key holds the last
 		long token = fencingToken(later);
 		assertThat(Long.parseLong(instances.redis().get("lock:{order::42}:fence"))).isBetween(token,
 				token + LockStore.TOKENS_PER_GRANT - 1);

@@ -413,8 +413,8 @@ abstract class AbstractLocksEndpointTests {
 	@Test
 	void nothingSecretIsShown() throws Exception {
 		hold("orders::42");
-		String token = (String) this.redis.cli("GET", "lock:{orders::42}");
-		String random = token.substring(token.indexOf(':') + 1, token.indexOf('#'));
+		String ownerId = (String) this.redis.cli("GET", "lock:{orders::42}");
+		String random = ownerId.substring(ownerId.indexOf(':') + 1, ownerId.indexOf('#'));
 		for (String path : List.of("/locks", "/locks?key=orders::42", "/locks?scope=all", "/locks?hot=20", "/health")) {
 			assertThat(this.there.get(path).body()).doesNotContain(random);
 			assertThat(this.here.get(path).body()).doesNotContain(random);

@@ -32,7 +32,7 @@ class SilenceHandlerTests {
 	}
 
 	@Test
-	void firstAnswerHasMoreTime() {
+	void firstReplyHasMoreTime() {
 		EmbeddedChannel late = EmbeddedChannel.builder()
 			.ticker(this.ticker)
 			.handlers(new SilenceHandler(TimeLimits.DEFAULT, this.ticker::nanoTime, () -> "ping"))
@@ -65,7 +65,7 @@ class SilenceHandlerTests {
 	}
 
 	@Test
-	void channelWithoutAnAnswerIsClosed() {
+	void channelWithoutAReplyIsClosed() {
 		this.channel.writeOutbound("question");
 		pass(LIMIT - 1);
 		assertThat(this.channel.isOpen()).isTrue();
@@ -74,7 +74,7 @@ class SilenceHandlerTests {
 	}
 
 	@Test
-	void channelThatGoesSilentAfterManyAnswersIsClosed() {
+	void channelThatGoesSilentAfterManyRepliesIsClosed() {
 		for (int i = 0; i < 100; i++) {
 			this.channel.writeOutbound("question");
 			pass(LIMIT - 1);

@@ -129,7 +129,7 @@ class RedlockConnectionsIntegrationTests {
 			.run(this::useLocks);
 		List<String> commands = Arrays.stream(user).filter((rule) -> rule.startsWith("+")).toList();
 		assertThat(this.nodes).allSatisfy((node) -> {
-			// Lettuce introduces itself and tests subscriptions. An error is an answer,
+			// Lettuce introduces itself and tests subscriptions. An error is a reply,
 			// too
 			assertThat((List<?>) node.cli("ACL", "LOG")).allSatisfy((denied) -> assertThat((List<?>) denied)
 				.anyMatch(Set.of("client", "client|setinfo", "ping")::contains));

@@ -138,7 +138,7 @@ class RedlockLockStoreIntegrationTests {
 			LockLease held = other.acquire(PATIENT.withTtl(Duration.ofMinutes(2)));
 			awaitLockedOnEveryNode();
 			assertThat(this.template.tryAcquire(SPEC)).isEmpty();
-			// A node that answers too late gets another command, so this may need another
+			// A node that replies too late gets another command, so this may need another
 			// try
 			await().untilAsserted(() -> {
 				this.nodes.all().forEach(RedisServerProcess::resetStats);
@@ -253,10 +253,10 @@ class RedlockLockStoreIntegrationTests {
 	}
 
 	/**
-	 * The nodes keep the fence until the time has passed it.
+	 * The nodes keep the counter key until the time has passed it.
 	 */
 	@Test
-	void fenceAheadOfTheTimeIsKeptForLonger() {
+	void counterKeyAheadOfTheTimeIsKeptForLonger() {
 		String ahead = Long.toString(WallClock.system().micros() + TimeUnit.HOURS.toMicros(1));
 		this.nodes.all().forEach((node) -> node.cli("SET", "lock:{42}:fence", ahead, "PX", "60000"));
 		assertThat(fencingToken(this.template, PATIENT)).isGreaterThan(Long.parseLong(ahead));
@@ -268,8 +268,8 @@ class RedlockLockStoreIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "9223372036854775807", "99999999999999999999999", "-1", "+", "", "no number", "+9e99" })
-	void invalidFenceIsReplaced(String fence) {
-		this.nodes.all().forEach((node) -> node.cli("SET", "lock:{42}:fence", fence));
+	void invalidCounterKeyIsReplaced(String value) {
+		this.nodes.all().forEach((node) -> node.cli("SET", "lock:{42}:fence", value));
 		long token = fencingToken(this.template, PATIENT);
 		assertThat(token).isBetween(WallClock.system().micros() - TimeUnit.HOURS.toMicros(1),
 				WallClock.system().micros() + TimeUnit.HOURS.toMicros(1));
@@ -377,10 +377,10 @@ class RedlockLockStoreIntegrationTests {
 
 	/**
 	 * A second caller, which asks while the nodes are being asked, would count the lease
-	 * from its own question, which is later than the start of the lease.
+	 * from its own request, which is later than the start of the lease.
 	 */
 	@Test
-	void grantAnswersOnlyTheQuestionAskedBeforeTheLeaseBegan() throws Exception {
+	void grantIsTheReplyOnlyToTheRequestSentBeforeTheLeaseBegan() throws Exception {
 		LeaseRequest request = new LeaseRequest("42", "test@host/1:random#1", Duration.ofSeconds(10));
 		this.nodes.proxy(1).delayReplies(Duration.ofMillis(200));
 		this.nodes.proxy(2).delayReplies(Duration.ofMillis(200));

@@ -84,7 +84,7 @@ class RedlockNetworkIntegrationTests {
 		RedlockLockStore far = start("far", this.nodes.proxiedStore(RedlockServers.defaults()));
 		CompletableFuture<AcquireReply> reply = far.acquire(request("far", "1"), false).toCompletableFuture();
 		await().until(() -> {
-			// The fence that a near instance leaves after a very short hold
+			// The counter key that a near instance leaves after a very short hold
 			this.nodes.all().forEach((node) -> node.cli("SET", "lock:{k}:fence", System.currentTimeMillis() + "000"));
 			return reply.isDone();
 		});

@@ -173,7 +173,7 @@ class RedlockOutageIntegrationTests {
 	}
 
 	/**
-	 * On a busy machine, answers may be missing even without a fault.
+	 * On a busy machine, replies may be missing even without a fault.
 	 */
 	private static boolean isAcquired(LockTemplate template) {
 		try {

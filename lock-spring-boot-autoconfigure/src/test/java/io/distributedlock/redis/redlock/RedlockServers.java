@@ -115,7 +115,7 @@ final class RedlockServers implements AutoCloseable {
 
 	/**
 	 * Return the keys of locks, of their waiters and of turns on all running servers.
-	 * Fences and notes are left out, as they stay for a while.
+	 * Counter keys and notes are left out, as they stay for a while.
 	 */
 	List<String> lockKeys() {
 		return this.servers.stream()

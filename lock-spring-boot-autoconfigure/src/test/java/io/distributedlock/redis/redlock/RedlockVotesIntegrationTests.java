@@ -153,7 +153,7 @@ class RedlockVotesIntegrationTests {
 	 * nodes.
 	 */
 	@Test
-	void questionIsNotAnsweredWithAnEarlierGrant() {
+	void requestDoesNotGetAnEarlierGrant() {
 		assertThat(acquire(REQUEST)).isInstanceOf(Granted.class);
 		await(this.store.release(REQUEST));
 		for (int i = 0; i < 3; i++) {
@@ -173,19 +173,19 @@ class RedlockVotesIntegrationTests {
 	}
 
 	@Test
-	void questionDuringTheReleaseDoesNotMakeTheLockSeemLost() {
+	void requestDuringTheReleaseDoesNotMakeTheLockSeemLost() {
 		for (int i = 0; i < 500; i++) {
 			assertThat(acquire(REQUEST)).isInstanceOf(Granted.class);
-			CompletableFuture<AcquireReply> question = CompletableFuture.supplyAsync(() -> acquire(REQUEST));
+			CompletableFuture<AcquireReply> reply = CompletableFuture.supplyAsync(() -> acquire(REQUEST));
 			LockSupport.parkNanos(ThreadLocalRandom.current().nextInt(100_000));
 			assertThat(await(this.store.release(REQUEST))).as("release %d", i).isTrue();
-			question.join();
+			reply.join();
 			await(this.store.release(REQUEST));
 		}
 	}
 
 	@Test
-	void questionIsRepeatedIfAnEarlierOneIsAnsweredWithBusy() {
+	void requestIsRepeatedIfTheReplyToAnEarlierOneIsBusy() {
 		LeaseRequest other = new LeaseRequest("k", "other@host/1:random#1", Duration.ofSeconds(20));
 		assertThat(acquire(other)).isInstanceOf(Granted.class);
 		delayAllReplies();
@@ -199,7 +199,7 @@ class RedlockVotesIntegrationTests {
 	}
 
 	/**
-	 * One node has voted for an earlier attempt, whose question came late. This vote is
+	 * One node has voted for an earlier attempt, whose request came late. This vote is
 	 * given back even later, after the lock was granted and renewed.
 	 */
 	@Test
@@ -283,8 +283,8 @@ class RedlockVotesIntegrationTests {
 	}
 
 	/**
-	 * All readers have the same token on a node, so a late release would end the leases
-	 * of others.
+	 * All readers have the same owner ID on a node, so a late release would end the
+	 * leases of others.
 	 */
 	@Test
 	void forcedReleaseDoesNotAffectLaterReadersOnANodeThatWasAway() {
@@ -321,7 +321,7 @@ class RedlockVotesIntegrationTests {
 	}
 
 	@Test
-	void refusedQuestionDoesNotAffectOthersAskedWithIt() {
+	void refusedRequestDoesNotAffectOthersSentWithIt() {
 		this.nodes.all().forEach((node) -> node.cli("RPUSH", "lock:{list}", "of another program"));
 		LeaseRequest refused = new LeaseRequest("list", "test@host/1:random#2", Duration.ofSeconds(20));
 		List<AcquireReply> replies = await(this.store.recheck(List.of(refused, REQUEST)));
@@ -389,10 +389,10 @@ class RedlockVotesIntegrationTests {
 
 	/**
 	 * A node may know the script for releases, but not the script for acquisitions. The
-	 * question would then be sent again, and arrive after the release.
+	 * request would then be sent again, and arrive after the release.
 	 */
 	@Test
-	void questionIsNotSentAgainAfterTheRelease() {
+	void requestIsNotSentAgainAfterTheRelease() {
 		RedisServerProcess forgetful = this.nodes.server(2);
 		forgetful.cli("SCRIPT", "FLUSH");
 		forgetful.cli("SCRIPT", "LOAD", source(RedlockServers.SCRIPTS.release));
@@ -490,7 +490,7 @@ class RedlockVotesIntegrationTests {
 		await().until(() -> acquireOrWait(REQUEST) instanceof Busy busy && busy.queued());
 		await(this.store.release(REQUEST));
 		this.nodes.all().forEach((node) -> node.cli("DEL", "lock:{k}"));
-		// A late answer may have caused another release
+		// A late reply may have caused another release
 		await().pollDelay(Duration.ofSeconds(1)).untilAsserted(() -> assertThat(this.nodes.lockKeys()).isEmpty());
 		this.nodes.proxy(2).delayReplies(DELAY);
 		long before = this.nodes.server(2).commandCalls().getOrDefault("evalsha", 0L);
@@ -615,7 +615,7 @@ class RedlockVotesIntegrationTests {
 	}
 
 	@Test
-	void restoredLockKeepsTheHigherFenceOfItsNode() {
+	void restoredLockKeepsTheHigherCounterOfItsNode() {
 		Granted granted = (Granted) acquire(REQUEST);
 		RedisServerProcess node = this.nodes.server(1);
 		node.cli("DEL", "lock:{k}");

@@ -133,24 +133,24 @@ class RedlockWaitersIntegrationTests {
 	}
 
 	/**
-	 * The answer to one question may remove the owner while another one begins.
+	 * The reply to one request may remove the owner while another one begins.
 	 */
 	@Test
 	@Tag("representative")
-	void ownerWithManyQuestionsIsForgottenAfterItsRelease() {
+	void ownerWithManyRequestsIsForgottenAfterItsRelease() {
 		LeaseRequest holder = request("holder");
 		assertThat(await(this.store.acquire(holder, true))).isInstanceOf(Granted.class);
 		await().until(() -> await(this.store.acquire(request("first"), true)) instanceof Busy busy && busy.queued());
 		await(this.store.release(request("first")));
 		for (int i = 0; i < 10; i++) {
 			LeaseRequest waiter = request("waiter-" + i);
-			Runnable questions = () -> {
-				for (int question = 0; question < 30; question++) {
-					await(this.store.acquire(waiter, question % 2 == 0));
+			Runnable requests = () -> {
+				for (int sent = 0; sent < 30; sent++) {
+					await(this.store.acquire(waiter, sent % 2 == 0));
 				}
 			};
-			CompletableFuture<Void> others = CompletableFuture.runAsync(questions);
-			questions.run();
+			CompletableFuture<Void> others = CompletableFuture.runAsync(requests);
+			requests.run();
 			others.join();
 			await(this.store.release(waiter));
 		}
@@ -169,7 +169,8 @@ class RedlockWaitersIntegrationTests {
 		List<LeaseRequest> waiters = Stream.of("a", "b", "c", "d").map(this::request).toList();
 		waiters.forEach((each) -> await()
 			.until(() -> await(this.store.acquire(each, true)) instanceof Busy busy && busy.queued()));
-		// A majority answers a request. If the last node read it after the deletion, it
+		// A majority replies to a request. If the last node read it after the deletion,
+		// it
 		// would not know that it has forgotten this instance
 		awaitWaitersOnAllNodes(4);
 		this.nodes.all().forEach((node) -> node.cli("DEL", "lock:{k}:waiters", "lock:hints:" + INSTANCE));
@@ -236,10 +237,10 @@ class RedlockWaitersIntegrationTests {
 	}
 
 	private boolean takeAsAnotherProgram() {
-		String token = UUID.randomUUID().toString();
+		String ownerId = UUID.randomUUID().toString();
 		List<RedisServerProcess> taken = this.nodes.all()
 			.stream()
-			.filter((node) -> node.cli("SET", "lock:{k}", token, "NX", "PX", "10000") != null)
+			.filter((node) -> node.cli("SET", "lock:{k}", ownerId, "NX", "PX", "10000") != null)
 			.toList();
 		if (taken.size() < 2) {
 			taken.forEach((node) -> node.cli("DEL", "lock:{k}"));
@@ -268,7 +269,7 @@ class RedlockWaitersIntegrationTests {
 	}
 
 	@Test
-	void forgedHintsOnlyCauseQuestions() {
+	void forgedHintsOnlyCauseRequests() {
 		LeaseRequest holder = request("holder");
 		await(this.store.acquire(holder, true));
 		LeaseRequest waiter = request("waiter");

@@ -22,13 +22,13 @@ import org.junit.jupiter.params.provider.EnumSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * A fence outlives its lock by the time to live of fences, however long the lease was.
+ * A counter key outlives its lock by the {@code fence-ttl}, however long the lease was.
  */
 @RedisServerTest
 @Timeout(60)
 @Tag("full")
 @Tag("boot-neutral")
-class FenceLifetimeIntegrationTests {
+class CounterKeyLifetimeIntegrationTests {
 
 	private static final long FENCE_TTL = 60_000;
 
@@ -42,7 +42,7 @@ class FenceLifetimeIntegrationTests {
 
 	private final LockTemplate locks;
 
-	FenceLifetimeIntegrationTests(RedisServerProcess redis) {
+	CounterKeyLifetimeIntegrationTests(RedisServerProcess redis) {
 		this.redis = redis;
 		this.locks = new LockTemplate(this.stores.store(TestStores.standalone(redis)), LockSettings.defaults());
 	}
@@ -60,26 +60,26 @@ class FenceLifetimeIntegrationTests {
 
 	@ParameterizedTest
 	@EnumSource(LockMode.class)
-	void releaseShortensTheFence(LockMode mode) {
+	void releaseShortensTheCounterKey(LockMode mode) {
 		LockLease lease = this.locks.acquire(LONG.withMode(mode));
-		assertThat(fenceTtl()).isGreaterThan(50 * FENCE_TTL);
+		assertThat(counterKeyTtl()).isGreaterThan(50 * FENCE_TTL);
 		lease.close();
-		assertFenceLasts(FENCE_TTL);
+		assertCounterKeyLasts(FENCE_TTL);
 	}
 
 	@ParameterizedTest
 	@EnumSource(LockMode.class)
-	void fenceOfAKeptLockEndsWithTheLock(LockMode mode) {
+	void counterKeyOfAKeptLockEndsWithTheLock(LockMode mode) {
 		this.locks.acquire(LONG.withMode(mode).withMinHold(Duration.ofMillis(2 * FENCE_TTL))).close();
-		assertFenceLasts(2 * FENCE_TTL);
+		assertCounterKeyLasts(2 * FENCE_TTL);
 	}
 
 	@Test
-	void releaseOfAnExtendedLeaseShortensTheFence() {
+	void releaseOfAnExtendedLeaseShortensTheCounterKey() {
 		try (LockLease lease = this.locks.acquire(SHORT)) {
 			lease.extend(Duration.ofHours(1));
 		}
-		assertFenceLasts(FENCE_TTL);
+		assertCounterKeyLasts(FENCE_TTL);
 	}
 
 	@Test
@@ -87,32 +87,32 @@ class FenceLifetimeIntegrationTests {
 		LockLease brief = this.locks.acquireAsync(SHORT.withMode(LockMode.SHARED)).join();
 		this.locks.acquireAsync(LONG.withMode(LockMode.SHARED)).join().close();
 		brief.close();
-		assertFenceLasts(FENCE_TTL);
+		assertCounterKeyLasts(FENCE_TTL);
 	}
 
 	@Test
-	void forcedReleaseShortensTheFence() {
+	void forcedReleaseShortensTheCounterKey() {
 		this.locks.acquire(LONG);
 		this.locks.forceRelease("k").toCompletableFuture().join();
-		assertFenceLasts(FENCE_TTL);
+		assertCounterKeyLasts(FENCE_TTL);
 	}
 
 	@Test
-	void fenceAheadOfTheClockStaysUntilTheClockHasCaughtUp() {
+	void counterKeyAheadOfTheClockStaysUntilTheClockHasCaughtUp() {
 		long ahead = 1000 * (System.currentTimeMillis() + 5 * FENCE_TTL);
 		this.redis.cli("SET", "lock:{k}:fence", Long.toString(ahead));
 		this.locks.acquire(LONG).close();
-		assertFenceLasts(6 * FENCE_TTL);
+		assertCounterKeyLasts(6 * FENCE_TTL);
 		assertThat(this.locks.acquire(LONG).fencingToken()).isGreaterThan(ahead + LockStore.TOKENS_PER_GRANT);
 	}
 
-	private void assertFenceLasts(long millis) {
+	private void assertCounterKeyLasts(long millis) {
 		Awaitility.await()
 			.pollDelay(Duration.ZERO)
-			.untilAsserted(() -> assertThat(fenceTtl()).isBetween(millis - FENCE_TTL / 2, millis));
+			.untilAsserted(() -> assertThat(counterKeyTtl()).isBetween(millis - FENCE_TTL / 2, millis));
 	}
 
-	private long fenceTtl() {
+	private long counterKeyTtl() {
 		return (Long) this.redis.cli("PTTL", "lock:{k}:fence");
 	}
 

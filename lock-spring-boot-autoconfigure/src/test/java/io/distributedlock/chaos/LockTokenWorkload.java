@@ -24,7 +24,7 @@ import io.distributedlock.chaos.Event.Kind;
  * The clients share the latest lock token through a file, and go on trying it after it
  * has ended.
  */
-final class LockTokenCalls {
+final class LockTokenWorkload {
 
 	/**
 	 * The time of a lock token and of each extension.
@@ -48,7 +48,7 @@ final class LockTokenCalls {
 
 	private final Path latest;
 
-	LockTokenCalls(LockOperations locks, HistoryWriter history, Path directory) {
+	LockTokenWorkload(LockOperations locks, HistoryWriter history, Path directory) {
 		this.locks = locks;
 		this.history = history;
 		this.holds = new HoldRecorder(history, HistoryWriter.HOLD);

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * Pays orders with {@code onceFor}. The clock chooses the order, so all clients try to
  * pay the same one.
  */
-final class OnceCalls {
+final class OnceWorkload {
 
 	/**
 	 * The {@code onceFor} period, which is the longest that Redlock allows here.
@@ -49,7 +49,7 @@ final class OnceCalls {
 
 	private final Map<String, Payment> successes;
 
-	OnceCalls(Orders orders, Releases releases, HistoryWriter history) {
+	OnceWorkload(Orders orders, Releases releases, HistoryWriter history) {
 		this.successes = releases.successes;
 		this.orders = orders;
 		this.history = history;
@@ -66,7 +66,7 @@ final class OnceCalls {
 
 			@Override
 			protected void append(ILoggingEvent event) {
-				OnceCalls.this.successes.values().forEach((payment) -> payment.warned(event.getFormattedMessage()));
+				OnceWorkload.this.successes.values().forEach((payment) -> payment.warned(event.getFormattedMessage()));
 			}
 
 		};
@@ -161,17 +161,17 @@ final class OnceCalls {
 		public Long call() throws InterruptedException {
 			long begin = System.nanoTime();
 			LockLease lease = LockLease.ensureCurrent();
-			OnceCalls.this.history.event(Kind.RAN, this.order, this.asked, begin);
-			OnceCalls.this.holds.hold(LockSpec.of(lease.key()), lease, this.asked, this.time);
+			OnceWorkload.this.history.event(Kind.RAN, this.order, this.asked, begin);
+			OnceWorkload.this.holds.hold(LockSpec.of(lease.key()), lease, this.asked, this.time);
 			if (this.declined) {
 				throw new Declined();
 			}
 			long end = System.nanoTime();
 			this.succeeded = end;
 			if (lease.isHeld()) {
-				OnceCalls.this.successes.put(lease.key() + "#" + lease.fencingToken(), this);
+				OnceWorkload.this.successes.put(lease.key() + "#" + lease.fencingToken(), this);
 			}
-			OnceCalls.this.history.event(Kind.SUCCEEDED, this.order, this.asked, end);
+			OnceWorkload.this.history.event(Kind.SUCCEEDED, this.order, this.asked, end);
 			return end;
 		}
 
@@ -187,7 +187,7 @@ final class OnceCalls {
 
 		void released() {
 			if (!this.givenUp) {
-				OnceCalls.this.history.event(Kind.MARKED, this.order, this.asked, this.succeeded);
+				OnceWorkload.this.history.event(Kind.MARKED, this.order, this.asked, this.succeeded);
 			}
 		}
 

@@ -13,14 +13,14 @@ import io.distributedlock.chaos.Event.Kind;
  * @param subject the order or lock token
  * @param all its events
  */
-record Events(String subject, List<Event> all) {
+record Timeline(String subject, List<Event> all) {
 
-	static List<Events> bySubject(Collection<Event> events) {
+	static List<Timeline> bySubject(Collection<Event> events) {
 		return events.stream()
 			.collect(Collectors.groupingBy(Event::subject))
 			.entrySet()
 			.stream()
-			.map((entry) -> new Events(entry.getKey(), entry.getValue()))
+			.map((entry) -> new Timeline(entry.getKey(), entry.getValue()))
 			.toList();
 	}
 
