@@ -1,6 +1,6 @@
 spring:
   application:
-    # Part of the owner token of each lock: "sample-app@host/pid" is what others see
+    # Part of the owner ID of each lock: "sample-app@host/pid" is what others see
     name: sample-app
   data:
     redis:
