@@ -390,7 +390,7 @@ class CleanUpTests {
 		await().untilAsserted(() -> {
 			assertThatNothingIsLeftInTheStore();
 			assertThat(engine()).extracting("queues.parts", InstanceOfAssertFactories.LIST).containsOnly(Map.of());
-			assertThat(engine()).extracting("contenders.open", InstanceOfAssertFactories.MAP).isEmpty();
+			assertThat(engine()).extracting("dispatcher.open", InstanceOfAssertFactories.MAP).isEmpty();
 			assertThat(engine()).extracting("services.deadlines.pending", InstanceOfAssertFactories.COLLECTION)
 				.isEmpty();
 			assertThat(engine()).extracting("backgroundReleases.queue", InstanceOfAssertFactories.COLLECTION).isEmpty();

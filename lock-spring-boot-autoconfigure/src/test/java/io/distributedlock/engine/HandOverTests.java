@@ -626,7 +626,7 @@ class HandOverTests {
 			.asInstanceOf(InstanceOfAssertFactories.LIST)
 			.isNotEmpty()
 			.allSatisfy((part) -> assertThat(part).asInstanceOf(InstanceOfAssertFactories.MAP).isEmpty());
-		assertThat(this.template).extracting("lifecycle.engine.queues.contenders.open")
+		assertThat(this.template).extracting("lifecycle.engine.queues.dispatcher.open")
 			.asInstanceOf(InstanceOfAssertFactories.MAP)
 			.isEmpty();
 	}
