@@ -6,9 +6,10 @@ import java.util.function.LongSupplier;
 import io.distributedlock.redis.internal.BackOff;
 
 /**
- * Decides how many nodes of a Cluster are polled in a round. New trouble may end in a
- * failover, so polling is fast for as long as one takes. Trouble that lasts longer, and a
- * failed node that may come back, get the {@link BackOff}.
+ * Decides how many nodes of a Cluster the {@link LockClusterClient} polls in a round. A
+ * new connection problem may lead to a failover, so polling is fast for as long as a
+ * failover takes. If the problem lasts longer, or the client only waits for a failed node
+ * to return, polling slows down with a {@link BackOff}.
  */
 final class ClusterPace {
 

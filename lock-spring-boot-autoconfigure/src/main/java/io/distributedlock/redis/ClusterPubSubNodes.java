@@ -14,10 +14,10 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.resource.ClientResources;
 
 /**
- * The nodes of a Cluster. A script that publishes a message learns only of the receivers
- * on its own node, the master of the lock, so this instance must listen there. Redis also
- * forwards the message to all other nodes, so it arrives once from each. Replicas are
- * included because any of them may become a master.
+ * Provides a Pub/Sub connection to every node of a Cluster. A script that publishes a
+ * message counts only the subscribers on its own node, the master of the lock, so this
+ * instance must subscribe there. Replicas are included because any of them may become a
+ * master. Redis forwards a message to all other nodes, so it arrives once from each.
  */
 final class ClusterPubSubNodes implements PubSubNodes {
 

@@ -15,11 +15,11 @@ import io.netty.channel.EventLoop;
 import io.netty.util.internal.ThreadExecutorMap;
 
 /**
- * Decides when commands are sent, and which of them share a call.
+ * Decides when commands are sent, and which of them share a script call.
  * <p>
- * Every command has to pass the I/O thread of its connection. Those that arrive before
- * that thread gets to them share a call. So calls grow with the load, and no command
- * waits for the reply to another one unless Redis has fallen far behind.
+ * Every command is sent by the I/O thread of its connection. The commands that queue up
+ * before that thread is ready go out in one call. Batches therefore grow with the load,
+ * and no command waits for the reply to another one unless Redis has fallen far behind.
  */
 final class CommandQueue {
 

@@ -12,11 +12,15 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
- * Finds out whether this instance listens on the server that runs its scripts, and
- * subscribes again if not. After a switch behind one address, the subscription can stay
- * on the former primary, which replies to pings and, as a replica, even passes messages
- * on. But the new primary counts no subscriber, so it takes the waiters of this instance
- * for dead. The check therefore lets a script publish, and reads that count.
+ * Checks that this instance is subscribed on the server that runs its scripts, and
+ * subscribes again if it is not. The subscription carries hints: messages that tell a
+ * waiter to request its lock now.
+ * <p>
+ * After a failover behind a single address, the subscription can stay on the former
+ * primary. It looks healthy there, because that server replies to pings and, as a
+ * replica, even passes messages on. But the new primary counts no subscriber, so it
+ * treats the waiters of this instance as dead. The check therefore publishes from a
+ * script and reads the number of subscribers.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed check is repeated
 final class HintCheck {

@@ -5,8 +5,9 @@ import java.time.Duration;
 import io.distributedlock.redis.internal.LuaScript;
 
 /**
- * The scripts of one store that change locks. The constants of the store are part of
- * their text, as an argument of a script costs Redis as much as half a command.
+ * The Lua scripts with which one store changes locks. The constants of the store are
+ * written into the source of the scripts, because each argument of a script costs Redis
+ * about half as much as a command.
  *
  * @param run acquires and releases locks
  * @param runShared the same, also for owners that share a lock

@@ -15,13 +15,15 @@ import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 
 /**
- * Sends the commands for a lock while its slot moves between nodes of a Cluster. During
- * that time Redis refuses scripts that use a key that has moved together with one that
- * has not, or that does not exist.
+ * Sends the commands for a lock while its hash slot migrates between nodes of a Cluster.
+ * During a migration, Redis refuses a script that uses a migrated key together with one
+ * that has not migrated or does not exist.
  * <p>
- * So each command uses one key. The lock itself names its holder, and only one node has
- * it at any time. The holder takes its fencing tokens afterwards, which is soon enough:
- * the lease counts from the first request. Waiters are not queued, and ask again.
+ * Each command of this class therefore uses a single key. The lock key alone decides who
+ * holds the lock, and only one node has that key at any time. The holder takes its
+ * fencing tokens from the counter key in a second command. That is safe, because the
+ * lease counts from the first request. Waiters are not queued, so they repeat their
+ * requests.
  */
 final class MovingSlot {
 

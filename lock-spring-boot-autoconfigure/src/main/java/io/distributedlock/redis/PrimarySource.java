@@ -9,7 +9,9 @@ import io.lettuce.core.api.async.RedisAsyncCommands;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Servers that know which Redis is the primary, and the rule for their disagreements.
+ * A group of servers that can be asked which Redis is the primary, such as
+ * {@link Sentinels}. An implementation also decides which reply counts when the servers
+ * disagree.
  */
 interface PrimarySource {
 

@@ -12,9 +12,9 @@ import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.LeaseRequest;
 
 /**
- * Repeats the latest releases on a new primary. The old one still confirms releases after
- * its replica was promoted, which would leave those locks taken for their whole time to
- * live.
+ * Repeats the latest releases on a new primary after a failover. The former primary may
+ * still confirm releases after its replica was promoted. The new primary never sees those
+ * releases, so it would keep the locks until their time to live ends.
  */
 final class RecentReleases {
 

@@ -15,8 +15,8 @@ import org.springframework.data.redis.connection.lettuce.LettuceClientConfigurat
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Makes the addresses of single servers, with the credentials and TLS settings of the
- * application. Spring Data keeps its own ones private.
+ * Builds the {@code RedisURI} of a single server, with the credentials and TLS settings
+ * of the application. Spring Data Redis builds such URIs too, but does not expose them.
  */
 final class RedisUris {
 

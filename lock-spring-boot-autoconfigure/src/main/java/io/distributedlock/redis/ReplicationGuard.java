@@ -33,12 +33,13 @@ import org.apache.commons.logging.LogFactory;
 
 /**
  * Refuses a granted lock unless enough replicas have it, so that the lock survives when
- * one of them takes over.
+ * one of them is promoted.
  * <p>
- * {@code WAIT} blocks its connection, so the guard has its own. {@code WAIT} counts the
- * replicas that have the writes of the same connection, so each granted lock is renewed
- * on it: replicas that have this write have all earlier ones, too. Each server gets one
- * {@code WAIT} at a time, and locks that are granted meanwhile share the next one.
+ * The guard asks with the Redis command {@code WAIT}, which blocks its connection, so the
+ * guard has a connection of its own. {@code WAIT} covers only the writes of that
+ * connection. The guard therefore first renews each granted lock on it: a replica that
+ * has the renewal also has the earlier grant. Each server gets one {@code WAIT} at a
+ * time, and locks that are granted meanwhile share the next one.
  */
 final class ReplicationGuard {
 

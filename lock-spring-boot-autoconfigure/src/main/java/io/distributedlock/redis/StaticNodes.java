@@ -15,8 +15,9 @@ import io.lettuce.core.api.async.RedisAsyncCommands;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Learns the primary from the roles of a static list of nodes. Nothing arbitrates between
- * two primaries there, so locks stay on theirs for as long as it replies as one.
+ * Finds the primary in a static list of nodes by asking each for its role. Without
+ * Sentinels, nothing decides between two nodes that both claim to be the primary. The
+ * locks therefore stay on their current node for as long as it reports that role.
  */
 final class StaticNodes implements PrimarySource {
 

@@ -10,12 +10,14 @@ import io.distributedlock.store.LockStore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Proposes fencing tokens. They begin with the time in microseconds by the clocks of the
- * nodes, so the clocks of instances and of a minority of the nodes may be wrong.
+ * Proposes the fencing tokens for a {@link VotingRound}. Tokens are based on the time in
+ * microseconds, taken from the clocks of the nodes. The clocks of the application's
+ * instances, and those of a minority of the nodes, may therefore be wrong.
  * <p>
- * Between two readings of these clocks, the monotonic clock of this JVM measures the
- * time. It stops while a machine is suspended. The wall clock then shows a leap, and the
- * nodes must be asked for their time before the next token is proposed.
+ * Between two readings of the nodes' clocks, the monotonic clock of this JVM measures the
+ * time. That clock stops while the machine is suspended, whereas the wall clock jumps
+ * ahead. After such a jump, the nodes must be asked for their time before the next token
+ * is proposed.
  */
 final class FencingTokens {
 

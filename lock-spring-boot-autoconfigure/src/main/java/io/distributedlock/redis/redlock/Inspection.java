@@ -11,11 +11,13 @@ import io.distributedlock.store.LockState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Request to all nodes for the state of a lock. The holder is the owner that holds it on
- * a majority. If the nodes without a reply could complete a majority, the request fails.
+ * Asks all nodes for the state of a lock. The holder is the owner that holds the lock on
+ * a majority. The request fails if the nodes that have not replied could give an owner
+ * that majority.
  * <p>
- * A mark is written only after a success, so one node that has it is enough. It is gone
- * only if a majority lacks it, as after a forced release that a node has missed.
+ * A mark, which records that a call has succeeded, is treated differently. It is written
+ * only after the success, so one node that has it is proof enough. It counts as gone only
+ * if a majority lacks it, as after a forced release that one node has missed.
  */
 final class Inspection extends Ballot<LockState> {
 

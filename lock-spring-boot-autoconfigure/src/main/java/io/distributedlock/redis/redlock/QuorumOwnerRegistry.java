@@ -15,9 +15,10 @@ import io.distributedlock.store.LeaseRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All owners of this instance. As long as some of them wait, the instance tells the nodes
- * regularly that it is alive, and the nodes check those locks: a lock may have been
- * deleted or have run out, or the owner whose turn it was may be dead.
+ * Keeps track of the {@link QuorumOwner}s of this instance. While any of them waits, this
+ * class regularly runs a script on the nodes. The script records that the instance is
+ * alive, and checks the awaited locks: a lock may have been deleted or have expired, or
+ * the owner whose turn it was may be dead.
  */
 final class QuorumOwnerRegistry {
 

@@ -12,10 +12,11 @@ import io.distributedlock.redis.internal.Replies;
 import io.lettuce.core.api.StatefulRedisConnection;
 
 /**
- * Notices a restart behind a proxy that keeps the connection open. The node votes with
- * copies of the scripts that name the run of its server. A later run does not know their
- * digests, whatever other instances have loaded there, so a vote needs no additional
- * command.
+ * Detects that a node has restarted behind a proxy that keeps the connection open. Votes
+ * are requested with copies of the scripts that contain the {@code run_id} of the server.
+ * A restarted server does not know the digests of these copies, even if other instances
+ * have loaded their scripts there. The vote itself therefore reveals the restart, and
+ * needs no additional command.
  */
 final class RestartGuard {
 
