@@ -11,6 +11,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 import io.distributedlock.DuplicateCallException;
@@ -57,6 +58,8 @@ public final class Marks {
 
 	private final Supplier<LockOperations> operations;
 
+	private final Predicate<String> takenWithoutWait;
+
 	private final SingletonSupplier<LockSettings> settings;
 
 	private final SingletonSupplier<CommitWatch> commits;
@@ -64,15 +67,27 @@ public final class Marks {
 	/**
 	 * Create the marks. No bean is used before the first call.
 	 * @param operations supplies the locks
+	 * @param takenWithoutWait tells whether a method gives the locks of a name a wait
+	 * time of zero
 	 * @param beans has the settings of the locks and the {@link CommitWatch}, if any
 	 */
-	public Marks(Supplier<LockOperations> operations, BeanFactory beans) {
+	public Marks(Supplier<LockOperations> operations, Predicate<String> takenWithoutWait, BeanFactory beans) {
 		this.operations = operations;
+		this.takenWithoutWait = takenWithoutWait;
 		this.writer = new MarkWriter(operations);
 		this.settings = SingletonSupplier
 			.of(() -> beans.getBeanProvider(LockSettings.class).getIfUnique(LockSettings::defaults));
 		this.commits = SingletonSupplier
 			.of(() -> beans.getBeanProvider(CommitWatch.class).getIfAvailable(() -> CommitWatch.NONE));
+	}
+
+	/**
+	 * Return whether other callers of a lock may give up at once if a duplicate holds it.
+	 * @param name the name of the lock
+	 * @return whether a method, or the default, has a wait time of zero
+	 */
+	public boolean hasCallersThatDoNotWait(String name) {
+		return this.takenWithoutWait.test(name) || this.settings.obtain().waitTime().isZero();
 	}
 
 	CommitWatch commits() {

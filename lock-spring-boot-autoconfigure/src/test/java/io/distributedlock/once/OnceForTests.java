@@ -431,6 +431,17 @@ class OnceForTests {
 	}
 
 	@Test
+	void duplicateTakesNoLockThatAnotherMethodDoesNotWaitFor() {
+		Parcels parcels = proxy(new Parcels(), this.locks.operations());
+		parcels.pay(ID);
+		int acquisitions = this.acquisitions.count.get();
+		assertDuplicate(() -> parcels.pay(ID));
+		assertThat(this.acquisitions.count).hasValue(acquisitions);
+		parcels.ship(ID);
+		assertThat(this.acquisitions.count).hasValue(acquisitions + 1);
+	}
+
+	@Test
 	void worksWithOtherOperations() throws Exception {
 		Orders decorated = proxy(new Orders(),
 				mock(LockOperations.class, AdditionalAnswers.delegatesTo(this.locks.operations())));
@@ -603,7 +614,7 @@ class OnceForTests {
 		void transfer(String account, String request) {
 		}
 
-		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "0s",
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "1ms",
 				onContention = OnContention.FALLBACK, fallback = "refused")
 		String confirm(String id) {
 			return "confirmed";
@@ -613,7 +624,7 @@ class OnceForTests {
 			return (reason instanceof DuplicateCallException) ? "duplicate" : "busy";
 		}
 
-		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "0s",
+		@DistributedLock(name = "order", key = "#id", onceFor = "1m", waitTime = "1ms",
 				onStoreFailure = OnStoreFailure.PROCEED_UNLOCKED)
 		void send(String id, Runnable work) {
 			work.run();
@@ -766,6 +777,18 @@ class OnceForTests {
 				org.springframework.transaction.reactive.TransactionSynchronizationManager manager,
 				GenericReactiveTransaction status) {
 			return Mono.empty();
+		}
+
+	}
+
+	static class Parcels {
+
+		@DistributedLock(name = "parcel", key = "#id", onceFor = "1m")
+		void pay(String id) {
+		}
+
+		@DistributedLock(name = "parcel", key = "#id", waitTime = "0s", onContention = OnContention.SKIP)
+		void ship(String id) {
 		}
 
 	}

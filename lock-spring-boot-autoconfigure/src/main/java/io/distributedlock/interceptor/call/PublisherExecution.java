@@ -62,7 +62,7 @@ record PublisherExecution(SingletonSupplier<LockOperations> lockOperations, Fail
 		OnceCall once = new OnceCall(this.marks, call.marks());
 		Function<LockException, Publisher<Object>> refuse = (reason) -> refuse(reason, invocation, call);
 		// A scope would keep the lock of a duplicate until its end
-		boolean peekFirst = call.mustPeekFirst() || SubscriptionLocks.areIn(context)
+		boolean peekFirst = call.mustPeekFirst(this.marks) || SubscriptionLocks.areIn(context)
 				|| (this.scopes != null && this.scopes.find(context) != null);
 		LockedCall checked = peekFirst ? call
 				: new LockedCall(call.method(), List.of(call.specs().get(0).checkedBy(once::peek)), call.definitions());
