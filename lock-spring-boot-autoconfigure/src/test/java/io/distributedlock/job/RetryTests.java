@@ -434,7 +434,9 @@ class RetryTests {
 			this.ahead.addAndGet(Duration.ofMinutes(1).toNanos());
 			return output.toString().contains("That applies to 3 keys in all");
 		});
-		assertThat(output).containsOnlyOnce("is not tried again");
+		// The application of an earlier test may have logged the same when it stopped
+		String log = output.toString();
+		assertThat(log.substring(log.lastIndexOf("Locks use the store"))).containsOnlyOnce("is not tried again");
 	}
 
 	@ParameterizedTest
