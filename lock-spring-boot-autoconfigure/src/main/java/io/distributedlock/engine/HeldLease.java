@@ -426,7 +426,9 @@ final class HeldLease extends RenewableLease implements LockHold {
 	 * Return the request that keeps the lock for the rest of its {@code minHold}.
 	 */
 	LeaseRequest keepRequest(long now) {
-		return request().withTtl(Duration.ofNanos(Math.max(restOfMinHold(now), Duration.ofMillis(1).toNanos())));
+		// Redis counts whole milliseconds, and rounding down would end the lock too early
+		long millis = Duration.ofNanos(restOfMinHold(now)).plusMillis(1).minusNanos(1).toMillis();
+		return request().withTtl(Duration.ofMillis(Math.max(millis, 1)));
 	}
 
 	/**
