@@ -67,7 +67,6 @@ final class Campaign implements AutoCloseable {
 			awaitEveryKindOfCall();
 			Commands commands = countCommands();
 			Map<String, Long> heap = usedHeap();
-			long firstFault = System.nanoTime();
 			injectFaults(watch);
 			pause(this.settings.calmTime());
 			this.clients.forEach(this::stop);
@@ -78,11 +77,8 @@ final class Campaign implements AutoCloseable {
 			heap.keySet().retainAll(heapAfter.keySet());
 			heap.replaceAll((client, before) -> heapAfter.get(client) - before);
 			List<Interval> windows = this.topology.mayForgetLocks() ? watch.windows() : List.of();
-			// On a quorum, a use can undo an extension that one of its nodes has missed
-			List<Interval> tokenDoubts = this.topology.mayForgetLocks() ? windows
-					: List.of(new Interval(firstFault, System.nanoTime()));
 			return new CampaignResult(this.settings, this.faults, history(), commands, heap, this.leftovers, windows,
-					watch.windows(), tokenDoubts);
+					watch.windows());
 		}
 	}
 

@@ -19,11 +19,9 @@ import java.util.stream.Collectors;
  * @param leftovers locks, waiters and keys that were left in clients and servers
  * @param windows when the servers may have forgotten locks
  * @param doubts when any server, even one node of a quorum, may have lost data
- * @param tokenDoubts when a lock token may have ended early
  */
 record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, History history, Commands commands,
-		Map<String, Long> heapGrowth, List<String> leftovers, List<Interval> windows, List<Interval> doubts,
-		List<Interval> tokenDoubts) {
+		Map<String, Long> heapGrowth, List<String> leftovers, List<Interval> windows, List<Interval> doubts) {
 
 	/**
 	 * How much longer than its bound a call may take on a machine on which servers,
@@ -51,8 +49,8 @@ record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, Hi
 		Verdict verdict = new HistoryChecker(this.windows, TOLERANCE).check(this.history);
 		List<String> violations = new ArrayList<>(verdict.violations());
 		violations.addAll(new OnceChecker(this.doubts, OnceWorkload.PERIOD.minus(ROUNDING)).check(this.history));
-		violations.addAll(
-				new LockTokenChecker(this.tokenDoubts, LockTokenWorkload.LIFETIME.minus(ROUNDING)).check(this.history));
+		violations
+			.addAll(new LockTokenChecker(this.doubts, LockTokenWorkload.LIFETIME.minus(ROUNDING)).check(this.history));
 		this.leftovers.forEach((leftover) -> violations.add("Left: " + leftover));
 		this.heapGrowth.forEach((client, growth) -> {
 			if (growth > MAX_HEAP_GROWTH) {

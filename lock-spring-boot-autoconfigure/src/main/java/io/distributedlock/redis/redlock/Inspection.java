@@ -8,6 +8,7 @@ import java.util.concurrent.CompletionStage;
 
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
+import io.distributedlock.store.TokenOwner;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +21,12 @@ import org.jspecify.annotations.Nullable;
  * if a majority lacks it, as after a forced release that one node has missed.
  */
 final class Inspection extends Ballot<LockState> {
+
+	/**
+	 * By how much the remaining times of nodes differ just because they reply at
+	 * different moments.
+	 */
+	private static final Duration JITTER = Duration.ofMillis(10);
 
 	private final String key;
 
@@ -44,8 +51,19 @@ final class Inspection extends Ballot<LockState> {
 	 * @param lock the Redis key of the lock
 	 */
 	CompletionStage<LockState> start(byte[] lock) {
-		ask(quorum().times().patience(), quorum().scripts().inspect(this.key, lock));
-		return this.result;
+		ScriptCall<?, LockState> inspect = quorum().scripts().inspect(this.key, lock);
+		ask(quorum().times().patience(), inspect);
+		return this.result.thenCompose((state) -> isLockTokenInDoubt(state)
+				? new LockTokenExpiry(quorum(), state).start(inspect) : CompletableFuture.completedStage(state));
+	}
+
+	/**
+	 * Return whether a lock token holds the lock, and the nodes disagree on its expiry.
+	 */
+	private boolean isLockTokenInDoubt(LockState state) {
+		String holder = state.holder();
+		return !this.thorough && holder != null && TokenOwner.parse(holder) != null
+				&& remaining(holder).stream().anyMatch((time) -> time.minus(state.remaining()).compareTo(JITTER) > 0);
 	}
 
 	@Override

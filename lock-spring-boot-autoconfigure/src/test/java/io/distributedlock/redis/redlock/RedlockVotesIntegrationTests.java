@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockLease;
@@ -27,6 +28,7 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.StoreListener;
+import io.distributedlock.testsupport.FaultProxy;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.Turns;
 import io.lettuce.core.SslOptions;
@@ -101,10 +103,7 @@ class RedlockVotesIntegrationTests {
 		LockTemplate locks = RedlockServers.template(this.nodes.proxiedStore(RedlockServers.settings()));
 		try {
 			LockToken token = locks.acquire(SPEC).toLockToken(Duration.ofMinutes(1));
-			Awaitility.await()
-				.until(() -> this.nodes.all()
-					.stream()
-					.allMatch((node) -> String.valueOf(node.cli("GET", "lock:{k}")).contains(":token#")));
+			awaitLockTokenOnAllNodes();
 			this.nodes.server(1).cli("DEL", "lock:{k}");
 			this.nodes.proxy(2).cutWhen((request) -> true);
 			assertThatExceptionOfType(LockStoreUnavailableException.class)
@@ -117,6 +116,56 @@ class RedlockVotesIntegrationTests {
 		finally {
 			locks.stop();
 		}
+	}
+
+	/**
+	 * The first node has missed an extension from 10 to 40 seconds, and the last one
+	 * hangs. The lease of the use is longer, so the use ends by setting the expiry.
+	 */
+	@Test
+	void useOfALockTokenKeepsAnExtensionThatANodeHasMissed() {
+		LockTemplate locks = RedlockServers.template(this.nodes.proxiedStore(RedlockServers.settings()));
+		try {
+			LockToken token = locks.acquire(SPEC).toLockToken(Duration.ofSeconds(40));
+			awaitLockTokenOnAllNodes();
+			this.nodes.server(0).cli("PEXPIRE", "lock:{k}", "10000");
+			this.nodes.proxy(2).freeze();
+			locks.execute(SPEC.withTtl(Duration.ofMinutes(1)), token, LockLease::key);
+			for (int i = 0; i < 2; i++) {
+				assertThat((Long) this.nodes.server(i).cli("PTTL", "lock:{k}")).isBetween(20_000L, 45_000L);
+			}
+		}
+		finally {
+			locks.stop();
+		}
+	}
+
+	/**
+	 * The first two nodes reply first and disagree, so the last one decides. The second
+	 * one then hangs, so that the store waits for the last one however slow it is.
+	 */
+	@ParameterizedTest
+	@ValueSource(ints = { 20, 100 })
+	void lockTokenExpiresWhenAMajorityOfAllNodesSaysSo(int seconds) {
+		String owner = "test@host/1:token#%s.1..".formatted("h".repeat(43));
+		List<Integer> times = List.of(20, 100, seconds);
+		for (int i = 0; i < 3; i++) {
+			this.nodes.server(i).cli("SET", "lock:{k}", owner, "EX", times.get(i).toString());
+		}
+		// This loads the script on all nodes, so that each inspection is one request
+		await(this.store.scan(null, 10));
+		Predicate<String> inspection = (request) -> request.contains("lock:{k}");
+		this.nodes.proxy(1).delayReplyWhen(FaultProxy.nth(2, inspection), Duration.ofHours(1));
+		this.nodes.proxy(2).delayReplyWhen(FaultProxy.nth(1, inspection), DELAY);
+		assertThat(await(this.store.inspect("k")).remaining()).isBetween(Duration.ofSeconds(seconds - 10),
+				Duration.ofSeconds(seconds));
+	}
+
+	private void awaitLockTokenOnAllNodes() {
+		Awaitility.await()
+			.until(() -> this.nodes.all()
+				.stream()
+				.allMatch((node) -> String.valueOf(node.cli("GET", "lock:{k}")).contains(":token#")));
 	}
 
 	@Test
