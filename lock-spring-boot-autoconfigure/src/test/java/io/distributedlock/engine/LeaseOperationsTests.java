@@ -239,6 +239,18 @@ class LeaseOperationsTests {
 		assertThat(passed.isHeld()).isFalse();
 	}
 
+	/**
+	 * Redis drops the fraction of a millisecond.
+	 */
+	@Test
+	void restOfTheMinHoldIsRoundedUp() {
+		this.clock.suspend();
+		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(MIN_HOLD));
+		this.clock.step(Duration.ofNanos(1_100_000));
+		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
+		assertThat(this.store.kept).extracting(LeaseRequest::ttl).containsExactly(MIN_HOLD.minusMillis(1));
+	}
+
 	private void assertKeptForTheRestOfTheMinHold() {
 		await().until(() -> this.store.kept.size() == 2);
 		assertThat(state().remaining()).isLessThanOrEqualTo(MIN_HOLD);
