@@ -605,7 +605,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	}
 
 	@Test
-	@Tag("full")
+	@Tag("timed")
 	void severalLocksShareOneWaitTime() throws Exception {
 		LockSettings patient = new LockSettings("patient", Duration.ofSeconds(10), Duration.ofMillis(1200), true,
 				ReleaseMode.SYNC, Duration.ofSeconds(1), Duration.ofSeconds(2), 32);

@@ -7,6 +7,7 @@ import java.util.List;
 
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.testsupport.OwnLog;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,6 +25,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Schedules that meet a change of the clocks. The year is past, so new rules for a zone
  * do not change the results.
  */
+@Tag("internals")
 class ClockChangesTests {
 
 	private static final Instant NOW = Instant.parse("2023-01-01T12:00:00Z");

@@ -95,6 +95,7 @@ class ThreadGuardIntegrationTests {
 
 	@Test
 	@Tag("full")
+	@Tag("internals")
 	void outageRefusesCallersThatWouldSkipButNoListenersOfATransaction() {
 		try (WebShop shop = new WebShop("--distributed-lock.wait-time=300ms",
 				"--distributed-lock.response-timeout=300ms", "--logging.level.org.springframework.transaction=off");

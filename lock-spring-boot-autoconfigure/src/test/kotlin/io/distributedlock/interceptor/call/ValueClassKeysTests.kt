@@ -10,6 +10,7 @@ import io.distributedlock.testsupport.OwnLog
 import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.AfterEach
+import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.assertThrows
 import java.time.Duration
@@ -17,6 +18,7 @@ import java.time.Duration
 /**
  * Keys with value classes. A lock whose key is the `toString()` of the value stands for an earlier version.
  */
+@Tag("internals")
 class ValueClassKeysTests {
 
 	private val log = OwnLog()
