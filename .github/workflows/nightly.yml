@@ -12,6 +12,19 @@ permissions:
   contents: read
 
 jobs:
+  long-tests:
+    name: Long tests
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 17
+          cache: maven
+      - run: .ci/run nightly
+
   faults:
     name: ${{ matrix.tests }} (seed ${{ inputs.seed || github.run_id }})
     runs-on: ubuntu-latest

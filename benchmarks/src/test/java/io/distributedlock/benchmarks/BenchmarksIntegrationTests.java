@@ -20,6 +20,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * keep working. What they measure means nothing here.
  */
 @Tag("full")
+@Tag("nightly")
 class BenchmarksIntegrationTests {
 
 	private static final Effort MOMENT = new Effort(1, 1, Duration.ofMillis(50), 1, Duration.ofMillis(50),

@@ -40,6 +40,7 @@ class CrowdControlTests {
 
 	@Test
 	@Tag("full")
+	@Tag("nightly")
 	void manyLoadsThatAreServedWithoutTheGuardAreServedWithIt() {
 		assertServedAlike(30, Integer.getInteger("guard.seeds", 200));
 	}

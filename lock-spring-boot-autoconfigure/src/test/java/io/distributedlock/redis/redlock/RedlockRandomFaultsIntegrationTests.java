@@ -36,6 +36,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Timeout(300)
 @Tag("full")
 @Tag("boot-neutral")
+@Tag("nightly")
 class RedlockRandomFaultsIntegrationTests {
 
 	private static final Duration MAX_TTL = Duration.ofSeconds(2);
