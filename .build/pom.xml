@@ -48,7 +48,7 @@
 
 	<profiles>
 		<profile>
-			<!-- Checkstyle takes longer than the compilation of the library -->
+			<!-- Checkstyle is too slow for the plain build -->
 			<id>full</id>
 			<build>
 				<plugins>
