@@ -3,6 +3,7 @@ name: Nightly
 on:
   schedule:
     - cron: "17 2 * * *"
+  workflow_call:
   workflow_dispatch:
     inputs:
       seed:

@@ -11,8 +11,11 @@ jobs:
   build:
     uses: ./.github/workflows/build.yml
 
+  nightly:
+    uses: ./.github/workflows/nightly.yml
+
   publish:
-    needs: build
+    needs: [build, nightly]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     environment: maven-central
