@@ -126,6 +126,8 @@ class JobFaultsIntegrationTests {
 			await().ignoreExceptions().until(write::get);
 			redis.replica().kill();
 			assertThatExceptionOfType(LockStoreException.class).isThrownBy(write::get);
+			// The shutdown would wait for it
+			lease.release();
 		}
 	}
 
