@@ -92,7 +92,6 @@
 		<argLine />
 		<chaos.duration>8s</chaos.duration>
 		<chaos.seed>1</chaos.seed>
-		<error-prone.skip>false</error-prone.skip>
 		<!-- The plain build runs its integration tests with the unit tests, in processes that have loaded Spring already -->
 		<failsafe.skip>true</failsafe.skip>
 		<jacoco.line.floor>0.00</jacoco.line.floor>
@@ -524,7 +523,6 @@
 									<goal>compile</goal>
 								</goals>
 								<configuration>
-									<skipMain>${error-prone.skip}</skipMain>
 									<compilerArgs combine.children="append">
 										<arg>-XDcompilePolicy=simple</arg>
 										<arg>--should-stop=ifError=FLOW</arg>
