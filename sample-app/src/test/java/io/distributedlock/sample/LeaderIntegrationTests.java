@@ -15,6 +15,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * The instances of the sample have one leader.
  */
 @Tag("full")
+@Tag("nightly")
 @Timeout(300)
 class LeaderIntegrationTests {
 

@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * the test would notice if it did not.
  */
 @Tag("full")
+@Tag("nightly")
 class LocksOfOneJvmIntegrationTests {
 
 	@Test

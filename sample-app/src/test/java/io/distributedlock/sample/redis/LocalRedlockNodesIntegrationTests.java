@@ -47,7 +47,8 @@ class LocalRedlockNodesIntegrationTests {
 			this.nodes.get(1).shutDownRedis();
 			assertThat(instance.post("/stock/pear/reserve").body()).contains("3");
 			this.nodes.get(2).shutDownRedis();
-			assertThat(instance.post("/stock/pear/reserve").statusCode()).isEqualTo(503);
+			// A reservation would wait for 30 seconds
+			assertThat(instance.post("/orders/42/pay").statusCode()).isEqualTo(503);
 
 			instance.stop();
 			this.nodes.forEach((node) -> assertThat(node.hasRedis()).isFalse());
