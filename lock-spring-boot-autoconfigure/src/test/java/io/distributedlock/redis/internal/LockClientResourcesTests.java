@@ -8,8 +8,12 @@ import javax.net.ssl.SSLContext;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.netty.channel.Channel;
-import io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.channel.DefaultEventLoop;
+import io.netty.channel.EventLoop;
+import io.netty.channel.local.LocalChannel;
 import io.netty.handler.ssl.SslHandler;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,15 +27,33 @@ import static org.mockito.Mockito.verify;
 @Tag("internals")
 class LockClientResourcesTests {
 
+	// The library remembers the loop of a channel. That of an EmbeddedChannel claims
+	// every thread, so later tests could no longer block on any thread of Netty
+	private final EventLoop loop = new DefaultEventLoop();
+
+	private final Channel channel = new LocalChannel();
+
+	@BeforeEach
+	void register() throws InterruptedException {
+		this.loop.register(this.channel).sync();
+	}
+
+	@AfterEach
+	void close() throws InterruptedException {
+		this.channel.close().await();
+		this.loop.shutdownGracefully(0, 0, TimeUnit.SECONDS);
+	}
+
 	@Test
 	void silentChannelsAreClosedAndTheCustomizerOfTheApplicationIsKept() {
 		NettyCustomizer customizer = mock(NettyCustomizer.class);
 		ClientResources application = ClientResources.builder().nettyCustomizer(customizer).build();
 		try {
-			EmbeddedChannel channel = new EmbeddedChannel();
-			LockClientResources.create(Optional.of(application)).nettyCustomizer().afterChannelInitialized(channel);
-			assertThat(channel.pipeline().first()).isInstanceOf(SilenceHandler.class);
-			verify(customizer).afterChannelInitialized(channel);
+			LockClientResources.create(Optional.of(application))
+				.nettyCustomizer()
+				.afterChannelInitialized(this.channel);
+			assertThat(this.channel.pipeline().first()).isInstanceOf(SilenceHandler.class);
+			verify(customizer).afterChannelInitialized(this.channel);
 		}
 		finally {
 			application.shutdown(0, 0, TimeUnit.SECONDS);
@@ -52,11 +74,14 @@ class LockClientResourcesTests {
 		};
 		ClientResources application = ClientResources.builder().nettyCustomizer(customizer).build();
 		try {
-			EmbeddedChannel channel = addedByApplication ? new EmbeddedChannel() : new EmbeddedChannel(tls);
-			LockClientResources.create(Optional.of(application)).nettyCustomizer().afterChannelInitialized(channel);
-			assertThat(channel.pipeline().first()).isSameAs(tls);
-			assertThat(channel.pipeline().last()).isInstanceOf(SilenceHandler.class);
-			channel.pipeline().firstContext().close();
+			if (!addedByApplication) {
+				this.channel.pipeline().addFirst(tls);
+			}
+			LockClientResources.create(Optional.of(application))
+				.nettyCustomizer()
+				.afterChannelInitialized(this.channel);
+			assertThat(this.channel.pipeline().first()).isSameAs(tls);
+			assertThat(this.channel.pipeline().last()).isInstanceOf(SilenceHandler.class);
 		}
 		finally {
 			application.shutdown(0, 0, TimeUnit.SECONDS);
