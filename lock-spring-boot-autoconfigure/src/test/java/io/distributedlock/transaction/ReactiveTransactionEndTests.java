@@ -14,12 +14,9 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.testsupport.OwnLog;
 import io.distributedlock.transaction.ReactiveTransactionScopesTests.RecordingTransactions;
 import org.awaitility.Awaitility;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.TestInstance.Lifecycle;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -48,7 +45,6 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 /**
  * Tests that a lock outlasts a reactive transaction, however that ends.
  */
-@TestInstance(Lifecycle.PER_CLASS)
 @Tag("internals")
 class ReactiveTransactionEndTests {
 
@@ -68,12 +64,7 @@ class ReactiveTransactionEndTests {
 		this.stock = this.context.getBean(Stock.class);
 	}
 
-	@BeforeEach
-	void reset() {
-		this.manager.reply = Sinks.empty();
-	}
-
-	@AfterAll
+	@AfterEach
 	void close() {
 		this.context.close();
 	}
