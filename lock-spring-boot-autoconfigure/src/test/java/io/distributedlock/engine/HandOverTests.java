@@ -552,6 +552,7 @@ class HandOverTests {
 
 	@Test
 	@Tag("full")
+	@Tag("timed")
 	void callWithATinyWaitTimeNeedsNoReplyIfItsInstanceHoldsTheLock() throws Exception {
 		LockLease held = this.template.acquire(this.spec);
 		long start = System.nanoTime();

@@ -197,6 +197,7 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
+	@Tag("timed")
 	void callWithoutWaitTimeFailsAtOnceWhenTheStoreIsKnownToBeDown() {
 		LockTemplate patient = new LockTemplate(this.store, new LockSettings("patient", Duration.ofSeconds(10),
 				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(2), Duration.ofMillis(300), 32));
@@ -408,6 +409,7 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
+	@Tag("timed")
 	void leaseIsLostAtTheNextRenewalIfAnotherOwnerHasTheLock() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofSeconds(3)));
 		this.store.locks.release(new LeaseRequest("k", this.store.holder("k"), Duration.ofSeconds(3)));

@@ -52,6 +52,7 @@ class SweepTests {
 
 	@Test
 	@Tag("full")
+	@Tag("timed")
 	void sweepRunsOnceAtTheEarliestOfSeveralTimes() throws Exception {
 		long start = System.nanoTime();
 		this.sweep.by(start + Duration.ofMillis(1600).toNanos());

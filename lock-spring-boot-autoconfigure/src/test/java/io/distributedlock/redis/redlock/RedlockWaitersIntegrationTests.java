@@ -170,8 +170,7 @@ class RedlockWaitersIntegrationTests {
 		waiters.forEach((each) -> await()
 			.until(() -> await(this.store.acquire(each, true)) instanceof Busy busy && busy.queued()));
 		// A majority replies to a request. If the last node read it after the deletion,
-		// it
-		// would not know that it has forgotten this instance
+		// it would not know that it has forgotten this instance
 		awaitWaitersOnAllNodes(4);
 		this.nodes.all().forEach((node) -> node.cli("DEL", "lock:{k}:waiters", "lock:hints:" + INSTANCE));
 		awaitWaitersOnAllNodes(4);
