@@ -19,8 +19,6 @@
 		<maven.install.skip>true</maven.install.skip>
 		<spring-boot.run.skip>false</spring-boot.run.skip>
 		<surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
-		<!-- Its tests start whole applications, which takes more computing than waiting -->
-		<test.forks>2</test.forks>
 	</properties>
 
 	<dependencies>
