@@ -50,6 +50,8 @@ final class LockApplication implements AutoCloseable {
 				"spring.application.name=orders", "management.endpoints.web.exposure.include=*",
 				"management.endpoint.locks.access=unrestricted", "distributed-lock.response-timeout=2s",
 				"spring.data.redis.host=" + redis.host(), "spring.data.redis.port=" + redis.port()));
+		// After status 400, Tomcat closes a connection that the client may be using again
+		properties.add("server.tomcat.max-keep-alive-requests=1");
 		properties.addAll(List.of(more));
 		return new LockApplication(new SpringApplicationBuilder(Application.class).web(type)
 			.properties(properties.toArray(String[]::new))
