@@ -388,12 +388,13 @@ final class Contender {
 	}
 
 	/**
-	 * Return whether any reply has arrived since the given time, even if not to the last
-	 * request.
+	 * Return whether the latest reply says that the lock is busy, and has arrived since
+	 * the given time. It need not answer the last request. This is one question, because
+	 * a failure could arrive between two.
 	 */
-	boolean hasReplySince(long time) {
+	boolean isFoundBusySince(long time) {
 		Reply reply = this.latest;
-		return reply != null && reply.receivedAt() - time >= 0;
+		return reply != null && reply.busy() != null && reply.receivedAt() - time >= 0;
 	}
 
 	/**

@@ -173,7 +173,7 @@ final class OverdueWaits {
 			return now;
 		}
 		contender.awaitedByOverdueWaiter();
-		if (contender.hasReply() && contender.hasReplySince(now - MAX_REPLY_AGE)) {
+		if (contender.hasReply() && contender.isFoundBusySince(now - MAX_REPLY_AGE)) {
 			endOverdue(waiter, true);
 		}
 		else if (contender.hasReply()) {
@@ -205,9 +205,7 @@ final class OverdueWaits {
 		}
 		Overdue overdue = this.queues.takeOut(waiter.queueKey(), (queue) -> {
 			Contender contender = queue.contenderFor(waiter);
-			boolean replied = contender != null && contender.failure() == null
-					&& contender.hasReplySince(now - MAX_REPLY_AGE);
-			if (replied) {
+			if (contender != null && contender.isFoundBusySince(now - MAX_REPLY_AGE)) {
 				return new Overdue(queue.claimOverdue(now, (each) -> isServedBy(each, contender)), contender, true);
 			}
 			return new Overdue(queue.claim(List.of(waiter)), contender, busy);
@@ -256,7 +254,7 @@ final class OverdueWaits {
 	 */
 	private void endWithLatestReply(Waiter waiter, Contender contender) {
 		LockStoreUnavailableException failure = contender.failure();
-		if (failure != null || !contender.hasReplySince(this.clock.nanoTime() - REACHABLE_WITHIN)) {
+		if (failure != null || !contender.isFoundBusySince(this.clock.nanoTime() - REACHABLE_WITHIN)) {
 			LockStoreUnavailableException unavailable = contender.isHeldBack() ? overloaded(waiter)
 					: unavailable(waiter, failure);
 			if (failure == null) {

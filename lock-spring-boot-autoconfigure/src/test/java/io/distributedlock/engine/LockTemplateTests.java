@@ -197,6 +197,31 @@ class LockTemplateTests {
 
 	@Test
 	@Tag("full")
+	void failureThatArrivesAsTheWaitEndsIsNotTakenForABusyLock() {
+		LockTemplate hasty = new LockTemplate(this.store, new LockSettings("hasty", Duration.ofMinutes(1),
+				Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofMillis(1), Duration.ofMillis(300), 32));
+		this.store.acquire = Fate.FAIL_LATE;
+		this.threads.submit(() -> {
+			while (!Thread.currentThread().isInterrupted()) {
+				this.store.replyToAll();
+			}
+		});
+		hasty.start();
+		try {
+			long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(3);
+			for (int i = 0; System.nanoTime() - end < 0; i++) {
+				LockSpec free = LockSpec.of("k" + i).withWaitTime(Duration.ZERO);
+				assertThatExceptionOfType(LockStoreUnavailableException.class).as(free.key())
+					.isThrownBy(() -> hasty.tryAcquire(free));
+			}
+		}
+		finally {
+			hasty.stop();
+		}
+	}
+
+	@Test
+	@Tag("full")
 	@Tag("timed")
 	void callWithoutWaitTimeFailsAtOnceWhenTheStoreIsKnownToBeDown() {
 		LockTemplate patient = new LockTemplate(this.store, new LockSettings("patient", Duration.ofSeconds(10),
