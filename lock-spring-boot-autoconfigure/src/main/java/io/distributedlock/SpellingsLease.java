@@ -48,9 +48,9 @@ final class SpellingsLease extends ThreadBoundLease {
 	}
 
 	/**
-	 * Earlier versions continue the tokens of the former spelling. It is granted last,
-	 * and tokens follow the clock of the store, so they also rise for callers that hold
-	 * only the current spelling.
+	 * Earlier versions continue the tokens of the former spelling. It is granted last, so
+	 * they also rise for callers that hold only the current spelling, as far as the
+	 * tokens of both keys follow the same clock.
 	 */
 	@Override
 	public long fencingToken() {

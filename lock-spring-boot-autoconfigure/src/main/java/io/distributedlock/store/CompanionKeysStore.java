@@ -329,6 +329,11 @@ public final class CompanionKeysStore implements LockStore {
 	}
 
 	@Override
+	public CompletionStage<AcquireReply> alignFencingTokens(List<LeaseRequest> keys, AcquireReply.Granted last) {
+		return this.store.alignFencingTokens(keys, last);
+	}
+
+	@Override
 	public CompletionStage<Optional<Duration>> timeLeft(String key) {
 		return this.store.timeLeft(key);
 	}

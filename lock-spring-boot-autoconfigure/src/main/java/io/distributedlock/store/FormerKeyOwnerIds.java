@@ -7,6 +7,8 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
+import io.distributedlock.InternalApi;
+
 /**
  * The owner IDs of a lock with former keys.
  * <p>
@@ -14,8 +16,12 @@ import java.util.regex.Pattern;
  * keys in Base64. So any instance can free them by force, even if the holder is dead. The
  * owner ID on a former key adds {@code +<round>.<index>}, as a store may take one owner
  * ID for one lock. The mark of a shared lock stays at the end.
+ *
+ * @since 0.1.0
+ * @hidden
  */
-final class FormerKeyOwnerIds {
+@InternalApi
+public final class FormerKeyOwnerIds {
 
 	/**
 	 * A longer owner ID would not fit into a {@link NoteText#field field of a note}.
@@ -68,8 +74,10 @@ final class FormerKeyOwnerIds {
 
 	/**
 	 * Return the owner ID that the engine knows for the owner ID on any key.
+	 * @param ownerId the owner ID on a current or former key
+	 * @return the owner ID on the current key
 	 */
-	static String ownerOf(String ownerId) {
+	public static String ownerOf(String ownerId) {
 		if (ownerId.indexOf('+') < 0) {
 			return ownerId;
 		}

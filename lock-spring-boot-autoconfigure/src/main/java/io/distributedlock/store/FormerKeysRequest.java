@@ -17,9 +17,9 @@ import io.distributedlock.store.AcquireReply.Granted;
  * for a former key while it holds the current one, but never the other way round: it
  * gives back a former key that it has got too early.
  * <p>
- * The fencing token is that of the former key, which earlier versions continue. It is
- * granted last, and tokens follow the clock of the store, so they also rise for callers
- * that hold only the current key.
+ * The fencing token is that of the former key, which earlier versions continue. It also
+ * rises for callers that hold only the current key: the former key is granted last, and a
+ * store without a single clock {@linkplain LockStore#alignFencingTokens aligns} the keys.
  */
 final class FormerKeysRequest implements KeyGroup {
 
@@ -114,6 +114,9 @@ final class FormerKeysRequest implements KeyGroup {
 			// A holder of the current key alone may have come in between
 			this.claim.giveBack(this.request);
 			return afterCurrent(ofCurrent, enqueue);
+		}
+		if (ofFormer instanceof Granted last) {
+			return this.claim.withinTurn(this.store.alignFencingTokens(renewals(), last));
 		}
 		if (ofFormer instanceof Busy busy) {
 			if (this.claim.requests(this.request).stream().anyMatch((own) -> own.owner().equals(busy.holder()))) {

@@ -96,6 +96,20 @@ public interface LockStore {
 	}
 
 	/**
+	 * Let all keys of one lock continue from the same fencing tokens, so that the next
+	 * holder of any of them gets higher ones. By default, nothing is done: tokens that
+	 * follow one clock rise across keys, too.
+	 * @param keys the requests for the current key and its former keys, all just granted
+	 * @param last the grant of the last of them
+	 * @return the grant for the whole lock
+	 * @hidden
+	 */
+	@InternalApi
+	default CompletionStage<AcquireReply> alignFencingTokens(List<LeaseRequest> keys, AcquireReply.Granted last) {
+		return CompletableFuture.completedStage(last);
+	}
+
+	/**
 	 * Renew leases. A lease is renewed only if its owner still holds the lock, and is
 	 * never shortened: the engine also calls this with a time to live of a millisecond,
 	 * only to ask whether the owner still holds the lock.
