@@ -4,17 +4,23 @@ import java.util.Collections;
 import java.util.Set;
 import java.util.WeakHashMap;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockThreads;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.EventExecutorGroup;
 import io.netty.util.concurrent.FastThreadLocalThread;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The threads of Lettuce that serve connections for locks, often shared with the
  * application. A whole group counts, as a connection moves to another thread of its group
  * when it reconnects.
+ *
+ * @since 0.1.0
+ * @hidden
  */
-final class LettuceThreads {
+@InternalApi
+public final class LettuceThreads {
 
 	private static final Set<EventExecutorGroup> GROUPS = Collections.newSetFromMap(new WeakHashMap<>());
 
@@ -25,24 +31,28 @@ final class LettuceThreads {
 		synchronized (GROUPS) {
 			GROUPS.add(group);
 		}
-		LockThreads.setClientThreads(LettuceThreads::isCurrent);
+		LockThreads.setClientThreads(() -> current() != null);
 	}
 
-	private static boolean isCurrent() {
+	/**
+	 * Return the executor of the current thread.
+	 * @return the executor, or null if this is none of these threads
+	 */
+	public static @Nullable EventExecutor current() {
 		// Ordinary callers must not meet at the monitor
 		if (!(Thread.currentThread() instanceof FastThreadLocalThread)) {
-			return false;
+			return null;
 		}
 		synchronized (GROUPS) {
 			for (EventExecutorGroup group : GROUPS) {
 				for (EventExecutor executor : group) {
 					if (executor.inEventLoop()) {
-						return true;
+						return executor;
 					}
 				}
 			}
 		}
-		return false;
+		return null;
 	}
 
 }

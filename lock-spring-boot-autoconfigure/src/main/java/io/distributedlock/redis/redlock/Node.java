@@ -5,6 +5,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -21,6 +22,7 @@ import io.distributedlock.internal.Warnings;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.EvictionPolicy;
+import io.distributedlock.redis.internal.LettuceThreads;
 import io.distributedlock.redis.internal.PublishCheck;
 import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.redis.internal.RedisKeys;
@@ -33,6 +35,12 @@ import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.ByteArrayCodec;
+import io.lettuce.core.output.StatusOutput;
+import io.lettuce.core.protocol.AsyncCommand;
+import io.lettuce.core.protocol.Command;
+import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.CommandType;
+import io.netty.util.concurrent.EventExecutor;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -214,16 +222,30 @@ final class Node {
 		CompletionStage<Void> loaded = this.quorum.scripts().load(connected.async());
 		CompletionStage<Void> independent = refuseCluster(connected);
 		warnOfEvictions(connected);
-		CompletionStage<String> described = connected.async().info("server");
-		CompletionStage<String> checked = LockTimer.SHARED.limit(
+		CompletionStage<Description> described = describe(connected);
+		CompletionStage<Description> checked = LockTimer.SHARED.limit(
 				loaded.thenCompose((ignored) -> independent).thenCompose((ignored) -> described).toCompletableFuture(),
 				this.quorum.times().handshake(this.nodeSettings).toNanos());
-		checked.thenAccept((info) -> admit(connected, Replies.info(info))).whenComplete((ignored, failure) -> {
-			if (failure != null) {
-				Connections.close(connected);
-				connectFailed(failure);
-			}
-		});
+		checked.thenAccept((server) -> admit(connected, server.info(), server.ioThread()))
+			.whenComplete((ignored, failure) -> {
+				if (failure != null) {
+					Connections.close(connected);
+					connectFailed(failure);
+				}
+			});
+	}
+
+	/**
+	 * Ask for the description of the server. The callback is added before the command is
+	 * sent, so that it runs on the I/O thread of the connection.
+	 */
+	private static CompletionStage<Description> describe(StatefulRedisConnection<byte[], byte[]> connected) {
+		AsyncCommand<byte[], byte[], String> info = new AsyncCommand<>(new Command<>(CommandType.INFO,
+				new StatusOutput<>(ByteArrayCodec.INSTANCE), new CommandArgs<>(ByteArrayCodec.INSTANCE).add("server")));
+		CompletionStage<Description> described = info
+			.thenApply((text) -> new Description(Replies.info(text), Objects.requireNonNull(LettuceThreads.current())));
+		connected.dispatch(info);
+		return described;
 	}
 
 	/**
@@ -259,7 +281,8 @@ final class Node {
 		});
 	}
 
-	private void admit(StatefulRedisConnection<byte[], byte[]> connected, Map<String, String> info) {
+	private void admit(StatefulRedisConnection<byte[], byte[]> connected, Map<String, String> info,
+			EventExecutor ioThread) {
 		String runId = info.getOrDefault("run_id", "");
 		if (runId.isEmpty()) {
 			throw new InvalidLockStoreException(
@@ -272,7 +295,7 @@ final class Node {
 		Run run = run(runId, uptime, now);
 		RestartGuard guard = this.settings.nodesPersistEveryWrite() ? null
 				: new RestartGuard(connected, runId, this.quorum.scripts().voting(), () -> restarted(connected));
-		NodeConnection admitted = new NodeConnection(this, connected, run.votesFrom(), guard);
+		NodeConnection admitted = new NodeConnection(this, connected, ioThread, run.votesFrom(), guard);
 		connected.addListener(new RedisConnectionStateListener() {
 
 			@Override
@@ -517,6 +540,12 @@ final class Node {
 
 	private record Removal(Leftover leftover, int times) {
 
+	}
+
+	/**
+	 * The reply of a server to {@code INFO}, and the thread that has read it.
+	 */
+	private record Description(Map<String, String> info, EventExecutor ioThread) {
 	}
 
 }

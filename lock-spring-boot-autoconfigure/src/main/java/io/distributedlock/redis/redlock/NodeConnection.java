@@ -19,6 +19,7 @@ import io.lettuce.core.KeyScanCursor;
 import io.lettuce.core.ScanArgs;
 import io.lettuce.core.ScanCursor;
 import io.lettuce.core.api.StatefulRedisConnection;
+import io.netty.util.concurrent.EventExecutor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,6 +48,8 @@ final class NodeConnection {
 
 	private final StatefulRedisConnection<byte[], byte[]> connection;
 
+	private final EventExecutor ioThread;
+
 	private final long votesFrom;
 
 	private final AtomicBoolean closed = new AtomicBoolean();
@@ -69,11 +72,12 @@ final class NodeConnection {
 	 * {@link System#nanoTime()}
 	 * @param guard null if the node loses nothing in a restart
 	 */
-	NodeConnection(Node node, StatefulRedisConnection<byte[], byte[]> connection, long votesFrom,
-			@Nullable RestartGuard guard) {
+	NodeConnection(Node node, StatefulRedisConnection<byte[], byte[]> connection, EventExecutor ioThread,
+			long votesFrom, @Nullable RestartGuard guard) {
 		this.guard = guard;
 		this.node = node;
 		this.connection = connection;
+		this.ioThread = ioThread;
 		this.votesFrom = votesFrom;
 	}
 
@@ -144,8 +148,9 @@ final class NodeConnection {
 				.failedStage(new LockStoreUnavailableException("too many requests await its reply", null));
 		}
 		try {
-			CompletionStage<R> reply = (guard != null) ? call.on(this.connection.async(), sender, guard)
-					: call.on(this.connection.async(), sender);
+			ScriptCall.Sender ordered = new OrderedSender(this.ioThread, sender);
+			CompletionStage<R> reply = (guard != null) ? call.on(this.connection.async(), ordered, guard)
+					: call.on(this.connection.async(), ordered);
 			this.pending.incrementAndGet();
 			reply.whenComplete((result, failure) -> {
 				this.pending.decrementAndGet();

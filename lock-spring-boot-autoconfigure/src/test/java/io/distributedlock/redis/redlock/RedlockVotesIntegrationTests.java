@@ -750,6 +750,33 @@ class RedlockVotesIntegrationTests {
 		await(this.store.release(REQUEST));
 	}
 
+	/**
+	 * The nodes are paused at first, so that the callback runs on the thread that reads a
+	 * reply.
+	 */
+	@Test
+	void releaseOnAThreadOfLettuceDoesNotOvertakeTheRequestOfAnotherThread() {
+		RedlockLockStore direct = this.nodes.store();
+		try {
+			await(direct.start("direct@host/1:random", new NoWaiters()));
+			await().until(() -> direct.quorumMargin() == 1);
+			LeaseRequest first = new LeaseRequest("first", "direct@host/1:random#1", REQUEST.ttl());
+			this.nodes.all().forEach(RedisServerProcess::pause);
+			CompletionStage<AcquireReply> overtaken = direct.acquire(first, false).thenCompose((granted) -> {
+				var reply = CompletableFuture.supplyAsync(() -> direct.acquire(REQUEST, false)).join();
+				direct.release(REQUEST);
+				return reply;
+			});
+			this.nodes.all().forEach(RedisServerProcess::resume);
+			assertThat(await(overtaken)).isInstanceOf(Granted.class);
+			await(direct.release(first));
+			await().during(Duration.ofMillis(100)).until(() -> this.nodes.lockKeys().isEmpty());
+		}
+		finally {
+			direct.stop();
+		}
+	}
+
 	@Test
 	void distantNodeMayHaveALongerTimeout() {
 		this.nodes.proxy(0).delayReplies(DELAY);
