@@ -17,9 +17,9 @@ import io.distributedlock.store.AcquireReply.Granted;
  * for a former key while it holds the current one, but never the other way round: it
  * gives back a former key that it has got too early.
  * <p>
- * The fencing token is that of the former key, which earlier versions continue. It also
- * rises for callers that hold only the current key: the former key is granted last, and a
- * store without a single clock {@linkplain LockStore#alignFencingTokens aligns} the keys.
+ * The fencing token is that of the former key, which earlier versions continue. For the
+ * sake of callers that hold only the current key, the former key is granted last, and the
+ * store may {@linkplain LockStore#alignFencingTokens align} the tokens of the keys.
  */
 final class FormerKeysRequest implements KeyGroup {
 
@@ -116,7 +116,10 @@ final class FormerKeysRequest implements KeyGroup {
 			return afterCurrent(ofCurrent, enqueue);
 		}
 		if (ofFormer instanceof Granted last) {
-			return this.claim.withinTurn(this.store.alignFencingTokens(renewals(), last));
+			// An owner that has given up has nothing left to align, which is no failure
+			return this.claim.withinTurn(this.store.alignFencingTokens(renewals(), last)
+				.exceptionallyCompose((failure) -> this.claim.hasEnded() ? CompletableFuture.completedStage(last)
+						: CompletableFuture.failedStage(failure)));
 		}
 		if (ofFormer instanceof Busy busy) {
 			if (this.claim.requests(this.request).stream().anyMatch((own) -> own.owner().equals(busy.holder()))) {

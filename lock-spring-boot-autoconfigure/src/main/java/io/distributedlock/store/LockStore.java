@@ -97,8 +97,8 @@ public interface LockStore {
 
 	/**
 	 * Let all keys of one lock continue from the same fencing tokens, so that the next
-	 * holder of any of them gets higher ones. By default, nothing is done: tokens that
-	 * follow one clock rise across keys, too.
+	 * holder of any of them gets higher ones. By default, nothing is done, so the order
+	 * across keys rests on the clock of the store.
 	 * @param keys the requests for the current key and its former keys, all just granted
 	 * @param last the grant of the last of them
 	 * @return the grant for the whole lock

@@ -58,7 +58,8 @@ final class QuorumOwner implements ScriptCall.Sender {
 
 	/**
 	 * How many microseconds old the tokens of a current key may be if they are proposed
-	 * for its former key. Older ones could be below a counter key that has expired.
+	 * for its former key. A counter key lasts at least that long, so it still shows any
+	 * higher ones.
 	 */
 	private static final long MAX_TOKEN_AGE = LockSpec.MIN_TTL.toNanos() / 1000;
 
@@ -164,11 +165,12 @@ final class QuorumOwner implements ScriptCall.Sender {
 	 */
 	private void startRound() {
 		Long granted = this.grantedToken;
+		Long now = this.quorum.fencingTokens().now();
 		if (granted != null) {
-			new VotingRound(this.quorum, this, granted, 0, true).start();
+			long ahead = (now != null) ? FencingTokens.last(granted) - now : 0;
+			new VotingRound(this.quorum, this, granted, ahead, true).start();
 			return;
 		}
-		Long now = this.quorum.fencingTokens().now();
 		if (now != null) {
 			startRound(now);
 			return;

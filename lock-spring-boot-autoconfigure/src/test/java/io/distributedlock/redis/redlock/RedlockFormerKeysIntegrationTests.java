@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 
 import io.distributedlock.KeySpellings;
 import io.distributedlock.LockLease;
@@ -12,7 +13,10 @@ import io.distributedlock.LockMode;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.AcquireReply.Granted;
+import io.distributedlock.store.CompanionKeysClaim;
+import io.distributedlock.store.CompanionKeysStore;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.testsupport.RedisServerProcess;
@@ -108,6 +112,19 @@ class RedlockFormerKeysIntegrationTests {
 			.withThrowableThat()
 			.withCauseInstanceOf(LockStoreUnavailableException.class)
 			.withMessageContaining("lock 'current'");
+	}
+
+	@Test
+	void ownerThatGivesUpDuringItsRequestCausesNoFailure() {
+		CompanionKeysStore keys = new CompanionKeysStore(this.store);
+		LeaseRequest request = CompanionKeysClaim
+			.addTo(new LeaseRequest("current", "test@host/1:random#1", Duration.ofSeconds(20)), List.of("former"));
+		token(BOTH);
+		this.nodes.all().forEach(RedisServerProcess::pause);
+		CompletionStage<AcquireReply> reply = keys.acquire(request, true);
+		keys.release(request);
+		this.nodes.all().forEach(RedisServerProcess::resume);
+		assertThat(reply).succeedsWithin(Duration.ofSeconds(20));
 	}
 
 	@Test
