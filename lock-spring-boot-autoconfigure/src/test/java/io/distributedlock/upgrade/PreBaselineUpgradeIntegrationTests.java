@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests the upgrade from commit 6aae2cf as {@code docs/upgrading/early-builds.md}
+ * Tests the upgrade from commit 6aae2cf as {@code docs/upgrading/earlier-releases.md}
  * describes it.
  */
 class PreBaselineUpgradeIntegrationTests {
@@ -42,7 +42,7 @@ class PreBaselineUpgradeIntegrationTests {
 			try (JavaProcess old = version.startOnEarlierCode(uri);
 					JavaProcess current = version.startOnCurrentCode(uri)) {
 				long oldToken = holdAndQueue(old, redis, "list");
-				assertThat(acquire(current)).contains("WRONGTYPE", "early build", "docs/upgrading/early-builds.md");
+				assertThat(acquire(current)).contains("WRONGTYPE", "early build", "docs/upgrading/earlier-releases.md");
 				old.kill();
 				Awaitility.await()
 					.atMost(TIMEOUT)

@@ -67,7 +67,7 @@ public final class RedisErrors {
 
 	private static final Map<String, String> REMEDIES = Map.of("WRONGTYPE",
 			"A key of this lock has another type. Either an instance with an early build of this library uses it "
-					+ "(stop all such instances and let their keys expire: see docs/upgrading/early-builds.md), or another program does. "
+					+ "(stop all such instances and let their keys expire: see docs/upgrading/earlier-releases.md), or another program does. "
 					+ "Do not change 'distributed-lock.key-prefix' while instances run: they would no longer exclude each other.",
 			"NOPERM", "Grant the Redis user the lock commands on all keys below 'distributed-lock.key-prefix'.",
 			"NOAUTH", "Check the user name and password of the Redis connection.", "WRONGPASS",
