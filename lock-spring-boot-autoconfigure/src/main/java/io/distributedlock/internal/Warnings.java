@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import org.apache.commons.logging.Log;
@@ -26,6 +27,8 @@ public final class Warnings {
 	private static final Duration INTERVAL = Duration.ofMinutes(1);
 
 	private static final int DEFAULT_MAX_TOPICS = 200;
+
+	private static final String FRAME = System.lineSeparator() + "\tat ";
 
 	private final LockTimer timer;
 
@@ -94,6 +97,28 @@ public final class Warnings {
 	}
 
 	/**
+	 * Warn of a thread that seems to hang, and show its stack below the message. Taking a
+	 * stack can pause the JVM, so the repetitions of a topic take only one, for their
+	 * summary. Do not call this on a thread of the store.
+	 * @param logger the logger
+	 * @param message the message
+	 * @param topic the topic, which is the same for each repetition
+	 * @param thread the thread, or null if there is none to show
+	 */
+	public void warn(Log logger, String message, String topic, @Nullable Thread thread) {
+		StringBuilder text = new StringBuilder(message);
+		if (thread != null && !summaryHasStack(topic)) {
+			Stream.of(thread.getStackTrace()).forEach((frame) -> text.append(FRAME).append(frame));
+		}
+		warn(logger, text.toString(), topic);
+	}
+
+	private synchronized boolean summaryHasStack(String topic) {
+		Repetitions known = this.topics.get(sharedTopic(topic));
+		return known != null && known.shown.contains(FRAME);
+	}
+
+	/**
 	 * Warn of a failure that is a bug, with its stack trace.
 	 * @param logger the logger
 	 * @param message the message
@@ -109,12 +134,16 @@ public final class Warnings {
 		}
 	}
 
+	private String sharedTopic(String topic) {
+		return (this.topics.containsKey(topic) || this.topics.size() < this.maxTopics) ? topic : "";
+	}
+
 	private synchronized boolean isRepeated(Log logger, String topic, String message) {
-		String shared = (this.topics.containsKey(topic) || this.topics.size() < this.maxTopics) ? topic : "";
+		String shared = sharedTopic(topic);
 		Repetitions known = this.topics.get(shared);
 		if (known != null) {
 			known.count++;
-			known.latest = message;
+			known.shown = known.shown.contains(FRAME) ? known.shown : message;
 			return true;
 		}
 		if (this.topics.isEmpty()) {
@@ -130,9 +159,11 @@ public final class Warnings {
 	 */
 	public void summarize() {
 		for (Repetitions repeated : takeRepeated()) {
-			repeated.logger.warn((repeated.count > 1)
-					? "%s (and %d more like this within the last minute)".formatted(repeated.latest, repeated.count - 1)
-					: repeated.latest + " (within the last minute)");
+			String others = (repeated.count > 1) ? "and %d more like this ".formatted(repeated.count - 1) : "";
+			int stack = repeated.shown.indexOf(FRAME);
+			repeated.logger.warn(new StringBuilder(repeated.shown)
+				.insert((stack >= 0) ? stack : repeated.shown.length(), " (" + others + "within the last minute)")
+				.toString());
 		}
 	}
 
@@ -155,7 +186,10 @@ public final class Warnings {
 
 		private int count;
 
-		private @Nullable String latest;
+		/**
+		 * The message for the summary: the one with a stack, or else the latest.
+		 */
+		private String shown = "";
 
 		private Repetitions(Log logger) {
 			this.logger = logger;

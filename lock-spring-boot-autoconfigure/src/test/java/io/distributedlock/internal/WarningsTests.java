@@ -1,6 +1,7 @@
 package io.distributedlock.internal;
 
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 import org.apache.commons.logging.Log;
@@ -83,6 +84,26 @@ class WarningsTests {
 		then(this.log).should().warn("No release: the store gave no reply in time", null);
 		then(this.log).should().warn("No release: IllegalStateException", null);
 		then(this.log).should().warn("No release: closed", null);
+	}
+
+	@Test
+	void stackOfAThreadIsTakenOnlyForTheFirstWarningAndForTheSummary() {
+		AtomicInteger taken = new AtomicInteger();
+		Thread hung = new Thread() {
+
+			@Override
+			public StackTraceElement[] getStackTrace() {
+				int line = taken.incrementAndGet();
+				return new StackTraceElement[] { new StackTraceElement("Orders", "pay", "Orders.java", line) };
+			}
+
+		};
+		Stream.of("one", "two", "three").forEach((message) -> this.warnings.warn(this.log, message, "orders", hung));
+		this.warnings.summarize();
+		then(this.log).should().warn("one%n\tat Orders.pay(Orders.java:1)".formatted(), null);
+		then(this.log).should()
+			.warn("two (and 1 more like this within the last minute)%n\tat Orders.pay(Orders.java:2)".formatted());
+		assertThat(taken).hasValue(2);
 	}
 
 	@Test
