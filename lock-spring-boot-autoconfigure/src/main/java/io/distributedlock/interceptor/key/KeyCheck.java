@@ -94,8 +94,9 @@ public final class KeyCheck {
 	private final List<String> doubts = new ArrayList<>();
 
 	/**
-	 * Whether the members in hand are reached from a bean or a class. Their objects may
-	 * have more members than their types, so none is refused.
+	 * Whether the members that are being checked are reached from a bean or a class. Such
+	 * an object may have more members than its declared type, so a missing member is not
+	 * refused.
 	 */
 	private boolean open;
 
@@ -202,7 +203,8 @@ public final class KeyCheck {
 			return type;
 		}
 		this.usedTypes.add(referenced);
-		// The brackets of 'new String[]' make another type
+		// In 'new String[]', the referenced type is only that of the elements, so the
+		// type of the result stays unknown
 		return (node instanceof ConstructorReference && !node.toStringAST().endsWith(")")) ? UNKNOWN
 				: ResolvableType.forClass(referenced);
 	}
@@ -286,7 +288,8 @@ public final class KeyCheck {
 		}
 		List<SpelNode> children = children(node);
 		if (node instanceof Indexer || node instanceof InlineMap) {
-			// Here, words without quotes are keys
+			// In an index or an inline map, a word without quotes is a key, and must not
+			// be checked as a property
 			children.removeIf(PropertyOrFieldReference.class::isInstance);
 		}
 		children.forEach((child) -> typeOf(child, scope));
@@ -327,7 +330,8 @@ public final class KeyCheck {
 		if (member instanceof Field field) {
 			return ResolvableType.forField(field, owner);
 		}
-		// The application cannot add a getter to a class of the JDK
+		// Advise a getter only for classes outside the JDK, because the application
+		// cannot add one to the others
 		boolean needsGetter = type.getClassLoader() != null && ReflectionUtils.findField(type, name) != null;
 		checkMayExist("property '%s'".formatted(name), type, needsGetter);
 		return UNKNOWN;
@@ -433,7 +437,8 @@ public final class KeyCheck {
 			return this.typeLocator.findType(node.getChild(0).toStringAST());
 		}
 		catch (EvaluationException ex) {
-			// It may be primitive, or in a branch that is never evaluated
+			// An unknown type is not refused, because it may be primitive, or in a branch
+			// that is never evaluated
 			return null;
 		}
 	}

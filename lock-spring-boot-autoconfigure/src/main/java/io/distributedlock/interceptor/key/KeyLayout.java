@@ -141,7 +141,8 @@ public final class KeyLayout {
 		StringBuilder between = new StringBuilder();
 		for (int i = 0; i < parts.size(); i++) {
 			SpelNode part = parts.get(i);
-			// Between separators, a constant is a value like any other
+			// A constant counts as a separator only if it is next to a value. Between
+			// separators, it is a value like any other.
 			String constant = (isValue(parts, i - 1) || isValue(parts, i + 1)) ? this.constants.apply(part) : null;
 			if (part instanceof Literal literal) {
 				between.append(literal.getLiteralValue().getValue());

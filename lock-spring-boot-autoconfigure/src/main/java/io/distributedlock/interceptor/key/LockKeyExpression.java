@@ -149,7 +149,9 @@ public final class LockKeyExpression {
 			List<String> keys = evaluation.keys(value);
 			List<LockSpec> specs;
 			if (this.holdFormerKeys && evaluation.spellingsDiffer()) {
-				// Only the expression knows how its methods change a joined text
+				// If a part was spelled differently, evaluate the expression again. The
+				// former key cannot be derived from the result, because the expression
+				// may call methods on the joined text.
 				KeyEvaluation former = evaluation(Spelling.FIRST);
 				specs = withSpellings(spec, keys, former.keys(partsDiffer ? valueOf(invocation, former) : value));
 			}
@@ -174,7 +176,8 @@ public final class LockKeyExpression {
 	}
 
 	/**
-	 * Give locks the keys that the contents of their value classes make.
+	 * Respell the keys of locks with the contents of their value classes instead of their
+	 * {@code toString()}. If that is not possible, warn and keep the keys.
 	 */
 	private List<LockSpec> unbox(List<LockSpec> specs, Function<KeyEvaluation, @Nullable Object> value, boolean job) {
 		String obstacle = "the records of a job are stored under that text";

@@ -118,7 +118,8 @@ final class CallSearch {
 		}
 		this.entries.forEach(this::enter);
 		for (Method method : privateMethods) {
-			// Called by reflection, as a fallback or by the container
+			// A private method is an entry, too, if the container calls it, or if no
+			// other method does: reflection may call it, for example as a fallback
 			Code code = codeOf(method);
 			if (code != null && (!this.reached.contains(code) || this.bean.calledByContainer().test(method))) {
 				enter(method, code);
@@ -171,7 +172,8 @@ final class CallSearch {
 	}
 
 	private void visit(Code code, List<Value> arguments, Caller caller) {
-		// A second round shows whether a recursion changes the key
+		// Follow a recursive method twice, because the second round shows whether the
+		// recursion changes the key
 		if (Collections.frequency(this.path, code) > 1 || !this.visited.add(List.of(code, arguments, caller.held()))) {
 			return;
 		}
@@ -195,7 +197,8 @@ final class CallSearch {
 				follow(call, here);
 			}
 		}
-		// Such as a callback that a condition selects, or that is put into an array
+		// Also follow the callbacks whose use was not seen, such as one that a condition
+		// selects, or that is put into an array
 		unused.forEach((callback, here) -> run(callback, List.of(), here));
 		this.path.remove(this.path.size() - 1);
 	}
@@ -204,7 +207,8 @@ final class CallSearch {
 		Value receiver = call.receiver();
 		List<Value> arguments = call.arguments();
 		if (!call.isInvocation()) {
-			// Whoever gets a stored or returned callback may run it at any time
+			// A callback that is stored or returned is followed without locks, because
+			// whoever gets it may run it at any time
 			run(arguments.get(arguments.size() - 1), List.of(),
 					new Caller(caller.entry(), HeldLocks.NONE, caller.place()));
 			return;
@@ -260,7 +264,8 @@ final class CallSearch {
 				}
 			}
 		}
-		// An entry is checked by itself, but not with the callbacks of this caller
+		// Do not follow a call to an entry, which is searched separately, unless this
+		// caller passes callbacks to it
 		boolean checked = this.entries.containsKey(method) && !runsOnProxy(method)
 				&& call.arguments().stream().noneMatch(Value::isCallback);
 		return checked ? null : codeOf(method);
@@ -280,8 +285,8 @@ final class CallSearch {
 	}
 
 	/**
-	 * Run the callbacks that are given to unknown code. That is taken to call them before
-	 * it returns, unless it is known to use another thread.
+	 * Follow the callbacks that are given to unknown code. That code is assumed to call
+	 * them before it returns, unless it is known to use another thread.
 	 */
 	private void handOver(Call call, Caller caller) {
 		Member member = call.member();

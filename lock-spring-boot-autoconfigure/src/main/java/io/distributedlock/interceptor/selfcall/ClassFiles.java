@@ -23,8 +23,8 @@ import org.springframework.asm.Type;
 
 /**
  * Reads the code of one bean: that of its class and its supertypes, and of the classes
- * that are nested beside them. Any other class has no methods here, and neither has one
- * without a class file, as in a native image.
+ * that are nested beside them. Any other class is treated as having no methods, and so is
+ * one without a class file, as in a native image.
  */
 final class ClassFiles {
 
@@ -77,7 +77,8 @@ final class ClassFiles {
 			return ValueConstants.UNKNOWN;
 		}
 		String parent = read(constructor.owner()).parent;
-		// The continuation of a suspending function only resumes that function
+		// The continuation of a suspending function is not a callback, because it only
+		// resumes that function
 		if (parent == null || parent.equals("kotlin/coroutines/jvm/internal/ContinuationImpl")) {
 			return ValueConstants.UNKNOWN;
 		}
@@ -91,7 +92,7 @@ final class ClassFiles {
 	private void addFields(Member constructor, List<Value> arguments, Map<String, Value> fields) {
 		Code code = find(constructor.owner(), constructor);
 		if (constructor.owner().startsWith("kotlin/jvm/internal/") && arguments.contains(ValueConstants.THIS)) {
-			// Where a function reference of Kotlin keeps its object
+			// A function reference of Kotlin keeps its object in this field
 			fields.put("receiver", ValueConstants.THIS);
 		}
 		if (code != null && this.constructing.add(constructor)) {

@@ -186,7 +186,8 @@ final class Frame {
 		}
 		else if (method.owner().startsWith("io/distributedlock/LockLease") && method.name().matches("close|release")
 				&& this.acquired.size() == 1) {
-			// Of several leases, it is not known which one ends
+			// A release counts only if one lease is held. With several, it is not known
+			// which of them ends.
 			this.acquired = Set.of();
 		}
 		push(arguments.isEmpty() ? ValueConstants.UNKNOWN : result(instruction.opcode(), method, arguments),

@@ -28,7 +28,8 @@ record HeldLocks(Map<String, Integer> annotated, Map<Safeguard, Set<String>> saf
 	private static final Value PROXY = new Value.Mark("proxy");
 
 	/**
-	 * For code whose calls on {@code this} do pass through the proxy.
+	 * Stands for all locks. It applies to code whose calls on {@code this} do pass
+	 * through the proxy.
 	 */
 	static final HeldLocks ALL = NONE.and(Set.of(PROXY));
 
@@ -59,9 +60,9 @@ record HeldLocks(Map<String, Integer> annotated, Map<Safeguard, Set<String>> saf
 	}
 
 	/**
-	 * Return whether a call is as safe as if the proxy had taken a lock for it. Whoever
-	 * takes a lock in code has thought of the proxy, so only another name counts against
-	 * such a lock.
+	 * Return whether a call is as safe as if the proxy had taken a lock for it. A lock
+	 * from {@code LockOperations} is accepted unless it is known to have another name,
+	 * because whoever takes a lock in code has thought of the proxy.
 	 * @param lock the lock of the method that is called
 	 * @param method that method
 	 * @param arguments its receiver and arguments

@@ -7,8 +7,8 @@ import io.distributedlock.OnStoreFailure;
 import io.distributedlock.interceptor.call.LockDefinition;
 
 /**
- * What a method can rely on besides its lock, and loses if a caller that holds the lock
- * without it bypasses the proxy.
+ * A setting that a method relies on besides its lock. The method loses it if a caller
+ * bypasses the proxy, and holds the same lock without that setting.
  */
 enum Safeguard {
 

@@ -44,7 +44,7 @@ public final class SelfCalls {
 		if (!logger.isWarnEnabled() || NativeDetector.inNativeImage()) {
 			return;
 		}
-		// Beans with the same superclass share its calls
+		// A set, so that a call in a superclass of several beans is reported once
 		Set<SelfCall> calls = new LinkedHashSet<>();
 		for (LockedBean bean : beans) {
 			calls.addAll(find(bean));

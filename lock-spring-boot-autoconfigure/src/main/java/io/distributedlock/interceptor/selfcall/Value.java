@@ -14,7 +14,7 @@ sealed interface Value {
 
 	/**
 	 * Return this value as a part of a key.
-	 * @return the text, which no key that is held contains if the value is unknown
+	 * @return the text. That of an unknown value matches no key that is held
 	 */
 	default String text() {
 		return "<unknown>";

@@ -31,7 +31,8 @@ final class DeletedEntities implements SessionEventListener {
 
 	void add(EntityKey key, Object entity, Map<CollectionKey, PersistentCollection<?>> itsCollections) {
 		if (!this.listening && !itsCollections.isEmpty()) {
-			// Each flush registers the collections under their keys again
+			// Each flush registers the collections under their keys again, so they must
+			// be hidden again after it
 			this.session.getEventListenerManager().addListener(this);
 			this.listening = true;
 		}
@@ -73,7 +74,8 @@ final class DeletedEntities implements SessionEventListener {
 	}
 
 	/**
-	 * Detach all or none, as they may refer to each other.
+	 * Detach the hidden entities once a new entity has taken the id of one of them. All
+	 * are detached together, because they may refer to each other.
 	 */
 	private void detachIfReplaced() {
 		this.entities.values().removeIf((entity) -> !context().isEntryFor(entity));

@@ -31,7 +31,7 @@ final class EntityTracker {
 	}
 
 	/**
-	 * Let the clock tick, and return the time of the new lock.
+	 * Advance the logical clock, and return the time of the new lock.
 	 */
 	long countLock() {
 		return ++this.locks;
@@ -73,7 +73,7 @@ final class EntityTracker {
 	}
 
 	/**
-	 * Return the managed entities that a flush concerns.
+	 * Return the managed entities that must be checked before a flush.
 	 */
 	List<TrackedEntity> watched() {
 		return this.inOrder.stream().filter((entity) -> entity.isWatched() && entity.hasRow()).toList();

@@ -32,7 +32,8 @@ final class Fingerprint {
 	}
 
 	/**
-	 * Look at what a flush can write of an entity, and return whether it has changed.
+	 * Copy the attributes of an entity that a flush can write, and return whether they
+	 * have changed since the last call.
 	 */
 	boolean update(EntityPersister type, Object entity) {
 		this.position = 0;
@@ -49,7 +50,7 @@ final class Fingerprint {
 	}
 
 	/**
-	 * Look at a value, and return whether it has changed.
+	 * Copy a value, and return whether it has changed since the last call.
 	 */
 	boolean updateValue(Type type, Object value) {
 		this.position = 0;
@@ -72,7 +73,8 @@ final class Fingerprint {
 		}
 		else if (type instanceof CollectionType collectionType) {
 			set(index, value, known != value);
-			// To load a collection is no change
+			// Loading a collection must not count as a change, so its rows are recorded
+			// only if it has unflushed writes
 			LoadedCollection loaded = LoadedCollection.of(this.session, collectionType, value);
 			Object rows = (loaded != null && loaded.hasWrites()) ? loaded.fingerprint() : null;
 			int rowsIndex = next();
@@ -85,7 +87,9 @@ final class Fingerprint {
 			Value current = new Value(value, type, null, this.session.getFactory());
 			if (!(known instanceof Copy copy && copy.matches(current))) {
 				Copy copy = new Copy(type, type.deepCopy(value, current.factory()), current.column());
-				// A converter that encrypts makes the same value look new each time
+				// A value that differs even from its fresh copy does not count as
+				// changed. A converter that encrypts makes the same value look new each
+				// time.
 				set(index, copy, !(known instanceof Copy) || copy.matches(current));
 			}
 		}

@@ -58,7 +58,8 @@ public final class HibernateContext {
 	 */
 	public @Nullable Runnable beginLockedCode(LockedCall call, boolean routed) {
 		if (this.session.getPersistenceContextInternal().getNumberOfManagedEntities() == 0 && !call.hasSnapshot()) {
-			// Whatever the locked code reads is newer than the lock
+			// The session has no entities and no old snapshot, so whatever the locked
+			// code reads is newer than the lock
 			return null;
 		}
 		return SessionEvents.track(this.session).begin(call, routed);
@@ -74,9 +75,10 @@ public final class HibernateContext {
 	}
 
 	/**
-	 * Let a context that waited for its first lock without a connection wait for the next
-	 * one without it, too. Otherwise requests that wait for their second lock drain the
-	 * pool, while a holder of its first lock waits for a connection.
+	 * Return an idle connection to its pool before the wait for a lock, if the context
+	 * held no connection at an earlier lock. Otherwise requests that wait for their
+	 * second lock drain the pool, while the holder of another first lock waits for a
+	 * connection.
 	 */
 	public void returnConnectionOfEarlierLock() {
 		LogicalConnectionImplementor connection = this.session.getJdbcCoordinator().getLogicalConnection();
@@ -156,8 +158,9 @@ public final class HibernateContext {
 	}
 
 	/**
-	 * Return whether one of the latest entities is new, changed or removed, and not
-	 * written yet. Hibernate's own dirty check would run the callbacks of entities.
+	 * Return whether one of the most recently added entities is new, changed or removed,
+	 * and not written yet. Hibernate's own dirty check is not used, because it would run
+	 * the callbacks of entities.
 	 * @return whether such a change was found
 	 */
 	public boolean hasChanges() {

@@ -15,8 +15,8 @@ import org.springframework.core.io.ClassPathResource;
 
 /**
  * Checks that Hibernate has all types and members that this package uses. The JVM would
- * find out only in the middle of a locked call. They are taken from the class files, so
- * that no list can be forgotten.
+ * find out only in the middle of a locked call. The types and members are read from this
+ * package's class files, so there is no list to keep up to date.
  *
  * @since 0.1.0
  * @hidden

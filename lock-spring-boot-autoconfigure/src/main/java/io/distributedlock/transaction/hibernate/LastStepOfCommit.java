@@ -16,7 +16,8 @@ record LastStepOfCommit(TransactionCoordinator coordinator, Runnable action) imp
 
 	@Override
 	public void afterBegin() {
-		// A rollback has failed without reporting its end
+		// This observer is left over from an earlier transaction, whose rollback failed
+		// without reporting its end
 		this.coordinator.removeObserver(this);
 	}
 
@@ -26,7 +27,8 @@ record LastStepOfCommit(TransactionCoordinator coordinator, Runnable action) imp
 			this.action.run();
 		}
 		catch (RuntimeException ex) {
-			// With any other type, Spring would take the outcome to be unknown
+			// Spring takes the outcome of the commit to be unknown unless the exception
+			// is one of Hibernate's
 			throw new HibernateException(ex.getMessage(), ex);
 		}
 	}

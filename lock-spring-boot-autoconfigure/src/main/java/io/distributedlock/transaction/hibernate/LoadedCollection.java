@@ -46,7 +46,8 @@ final class LoadedCollection {
 	private final CollectionPersister persister;
 
 	/**
-	 * Has the elements that a reload has brought, and after the swap those from before.
+	 * The elements that a reload has read, or null if they are the same as before. After
+	 * the swap, it holds the elements from before the reload.
 	 */
 	private @Nullable PersistentCollection<?> other;
 
@@ -131,8 +132,8 @@ final class LoadedCollection {
 	}
 
 	/**
-	 * Return a value that is equal until the application changes the collection. Entities
-	 * count as instances, because Hibernate gives a new one its id later.
+	 * Return a value that stays equal until the application changes the collection.
+	 * Entities are compared by identity, because Hibernate gives a new one its id later.
 	 */
 	Object fingerprint() {
 		if (!elementType().isEntityType()) {
@@ -182,7 +183,8 @@ final class LoadedCollection {
 		}
 		boolean all = replaced || this.collection.needsRecreate(this.persister) || this.collection.empty();
 		CollectionRows overwritten = all ? storedRows() : storedRows().without(currentRows());
-		// To remove a link that is gone undoes nothing
+		// Links to entities without an index need no check: removing a link that another
+		// writer has removed already undoes nothing
 		return (all || (overwritten.size() > 0 && (!elementType().isEntityType() || this.persister.hasIndex())))
 				&& owner.get().filter((row) -> !areIn(overwritten, all, row)).isPresent();
 	}
@@ -198,7 +200,9 @@ final class LoadedCollection {
 			.filter((each) -> each.other != null && !each.isArray())
 			.toList();
 		if (query != null && !outdated.isEmpty()) {
-			// A fetch join may filter them, and fills only those that are not loaded
+			// Repeat the query, because its fetch join may filter the collections. A
+			// fetch join fills only collections that are not loaded, so unload them
+			// first.
 			List<Runnable> ends = new ArrayList<>();
 			try {
 				outdated.forEach((each) -> ends.add(each.unload()));
@@ -219,7 +223,7 @@ final class LoadedCollection {
 	}
 
 	/**
-	 * Take other elements for the swap, unless they are the same.
+	 * Keep newly read elements for the swap, unless the collection has the same already.
 	 */
 	private void offer(PersistentCollection<?> current) {
 		boolean ofValues = !elementType().isAssociationType() && !(current instanceof PersistentIdentifierBag<?>);
@@ -230,7 +234,8 @@ final class LoadedCollection {
 
 	/**
 	 * Let the collection look as if it had never been loaded.
-	 * @return undoes that, and offers the elements that were loaded in between
+	 * @return an action that undoes this, and passes any elements that were loaded in
+	 * between to {@link #offer}
 	 */
 	private Runnable unload() {
 		PersistentCollection<?> spare = this.type.instantiate(this.session, this.persister, key(this.entry).getKey());
@@ -253,8 +258,8 @@ final class LoadedCollection {
 	}
 
 	/**
-	 * Return what watches the elements from before the reload. An iterator that was open
-	 * then, such as that of {@code removeIf}, still changes them.
+	 * Return a check for later changes to the elements from before the reload. An
+	 * iterator that was open then, such as that of {@code removeIf}, still changes them.
 	 */
 	ReplacedValue replacedValue(LockedCall call) {
 		return new ReplacedValue(StringUtils.unqualify(this.persister.getRole()),
@@ -290,7 +295,8 @@ final class LoadedCollection {
 				&& !set.stream().allMatch(set::contains)) {
 			Set<Object> repaired = (Set<Object>) this.type.instantiate(set.size());
 			repaired.addAll(new ArrayList<>(set));
-			// Two elements may be equal until the other is reloaded, too
+			// Keep the old set if the new one would lose an element. Two elements may be
+			// equal as long as only one of them has been reloaded.
 			if (repaired.size() == set.size()) {
 				swapElements(this.type.wrap(this.session, repaired));
 			}
@@ -302,7 +308,8 @@ final class LoadedCollection {
 	}
 
 	/**
-	 * Hibernate fills a collection only once, so a new one takes its place for the query.
+	 * Read the elements into a new collection. Hibernate fills a collection only once, so
+	 * the new one takes the place of the original during the query.
 	 */
 	private PersistentCollection<?> loadCopy() {
 		PersistenceContext context = this.session.getPersistenceContextInternal();

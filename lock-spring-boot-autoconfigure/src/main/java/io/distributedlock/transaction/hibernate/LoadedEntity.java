@@ -159,7 +159,8 @@ final class LoadedEntity {
 								(after != null) ? component.getPropertyValue(after, i) : null));
 		}
 		if (type instanceof EntityType association && !association.isReferenceToPrimaryKey()) {
-			// Hibernate compares the unique key, which a replacement of the row has, too
+			// The instances differ, so the association has changed. Hibernate would
+			// compare the unique key, which a row that replaces the former one has, too.
 			return false;
 		}
 		return !type.isCollectionType() && !type.isAnyType() && value(type, before).equals(value(type, after));
@@ -256,7 +257,7 @@ final class LoadedEntity {
 	 */
 	static boolean hasTransientFields(@Nullable Class<?> type) {
 		return type != null && (Arrays.stream(type.getDeclaredFields())
-			// Bytecode enhancement and coverage agents add fields of their own
+			// Skip the fields that bytecode enhancement and coverage agents add
 			.filter((field) -> !field.getName().startsWith("$"))
 			.anyMatch(
 					(field) -> field.isAnnotationPresent(Transient.class) || Modifier.isTransient(field.getModifiers()))
@@ -292,7 +293,8 @@ final class LoadedEntity {
 
 	private boolean isStoredAs(int attribute, @Nullable Object mine, @Nullable Object theirs, boolean inDoubt) {
 		Type type = this.types[attribute];
-		// With a table for each class, an inherited mapping names that of the superclass
+		// With a table for each class, the mapping of an inherited attribute names the
+		// table of the superclass, so the entity's own table must be passed
 		String table = (this.persister instanceof UnionSubclassEntityPersister)
 				? this.persister.getMappedTableDetails().getTableName() : null;
 		return new Value(mine, type, this.persister.getAttributeMapping(attribute), this.session.getFactory())
@@ -300,8 +302,9 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * A row comes without the lazy attributes of an enhanced entity, so fetch those that
-	 * the other side of a comparison has.
+	 * Return the stored value of an attribute, and fetch it if it is lazy and the other
+	 * side of the comparison has it. The row of an enhanced entity is read without its
+	 * lazy attributes.
 	 */
 	private @Nullable Object storedValue(int attribute, LoadedEntity other) {
 		LazyAttributeLoadingInterceptor attributes = (this.stored[attribute] == UNFETCHED
@@ -362,6 +365,7 @@ final class LoadedEntity {
 	}
 
 	/**
+	 * Return whether an update of only the changed columns includes an attribute.
 	 * Hibernate also writes an unchanged value if its class has no {@code equals}.
 	 */
 	private boolean isWritten(int attribute, @Nullable Object value) {
@@ -387,8 +391,8 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Return the mutable values and elements that a reload has replaced since this
-	 * moment.
+	 * Return the mutable values and elements that a reload has replaced since this object
+	 * was created.
 	 */
 	List<ReplacedValue> replacedValues(LockedCall call) {
 		List<ReplacedValue> replaced = new ArrayList<>();
@@ -434,7 +438,9 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * An array has no wrapper, so Hibernate must assign it again with the row.
+	 * Return the unchanged collections that may be reloaded. An array is among them only
+	 * if the row may be reloaded, too: it has no wrapper, so Hibernate must assign it
+	 * again with the row.
 	 */
 	private Stream<LoadedCollection> reloadableCollections() {
 		return this.unchangedCollections.stream().filter((collection) -> !collection.isArray() || isReloadable());
@@ -445,7 +451,8 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Give the entity the values and the version of this moment again.
+	 * Give the entity back the values and the version that it had when this object was
+	 * created.
 	 * @return false if that is impossible, because an array has been replaced
 	 */
 	boolean restoreRow() {
@@ -458,8 +465,8 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Give collections the elements of this moment again, unless they have been changed
-	 * or returned since.
+	 * Give the collections back the elements that they had when this object was created,
+	 * unless they have been changed or returned since.
 	 * @param all false for only those that a query may have filtered
 	 * @return whether any was restored
 	 */
@@ -493,7 +500,8 @@ final class LoadedEntity {
 		EntityKey key = this.entry.getEntityKey();
 		Object proxy = this.context.getProxy(key);
 		boolean readOnly = this.entry.isReadOnly();
-		// Hibernate fills only an entity that it does not manage
+		// Hibernate fills only an entity that it does not manage, so remove it from the
+		// context for the load
 		this.context.removeEntityHolder(key);
 		this.context.removeEntry(this.entity);
 		boolean defaultReadOnly = this.context.isDefaultReadOnly();
@@ -554,9 +562,9 @@ final class LoadedEntity {
 	}
 
 	/**
-	 * Put back the values that the row cannot have yet, and those that nobody has
-	 * changed: the caller may have a reference to an embeddable, and the column may have
-	 * another form of a value, such as a time without its offset.
+	 * After a reload, put back the associations that are not flushed yet, and the values
+	 * that nobody has changed. The caller may have a reference to an embeddable, and the
+	 * column may have another form of a value, such as a time without its offset.
 	 */
 	private void restoreValues(@Nullable Object @Nullable [] loadedState) {
 		Object[] current = this.persister.getValues(this.entity);

@@ -44,7 +44,7 @@ public interface LockedCall {
 	boolean guardsUpdates();
 
 	/**
-	 * Return the arguments, with the elements of containers in place of them.
+	 * Return the arguments, with each container replaced by its elements.
 	 * @return the objects that the call names
 	 */
 	List<Object> arguments();

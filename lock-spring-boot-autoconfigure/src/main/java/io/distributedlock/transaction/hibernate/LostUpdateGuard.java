@@ -39,7 +39,8 @@ final class LostUpdateGuard {
 			}
 		}
 		LockedCall call = entity.changedBlindlyBy();
-		// A version covers the collections
+		// The collections of a versioned entity need no check, because Hibernate's check
+		// of the version covers them
 		if (call == null || !entity.takeCollectionCheck() || entity.type().isVersioned()
 				|| !entity.type().hasCollections()) {
 			return;
@@ -80,9 +81,10 @@ final class LostUpdateGuard {
 	}
 
 	/**
-	 * Return whether an update that locked code has not caused puts old data back. A
-	 * refresh would then find the entity current. That is a failure only if the code goes
-	 * on to change the entity, since the lock may be about something else.
+	 * Return whether an update that locked code has not caused writes old data over the
+	 * change of another writer. A refresh would then find the entity current. That is a
+	 * failure only if the code goes on to change the entity, since the lock may be about
+	 * something else.
 	 */
 	boolean undoesChangeUnnoticed(TrackedEntity entity, @Nullable Object[] state, LockedCode code) {
 		return entity.changedBlindlyBy() == null && !entity.type().isVersioned() && entity.needsGuardIn(code)
@@ -92,7 +94,8 @@ final class LostUpdateGuard {
 	private boolean wouldUndoChange(TrackedEntity entity, @Nullable Object @Nullable [] state) {
 		EntityPersister type = entity.type();
 		boolean partial = state != null && writesOnlyChanges(type);
-		// Once the transaction has written the whole row, no other can change it
+		// No check is needed once the transaction has written the whole row, because no
+		// other transaction can change it then
 		if (entity.lockMode() == LockMode.WRITE && (!partial || type.isVersioned())) {
 			return false;
 		}

@@ -44,7 +44,8 @@ final class MappedTables {
 			finally {
 				// A callback of the entity may have given the connection back to the pool
 				if (!connection.isClosed()) {
-					// Unlike a commit, this also succeeds after a failed read
+					// End the transaction with a rollback, which unlike a commit also
+					// succeeds after a failed read
 					connection.rollback();
 					connection.setAutoCommit(true);
 				}
@@ -72,13 +73,15 @@ final class MappedTables {
 
 	private static boolean endsTransactionOnFailure(SessionImplementor session) {
 		Dialect dialect = session.getJdbcServices().getDialect();
-		// JTA allows no savepoint
+		// Under JTA, the read is not probed, because JTA allows no savepoint
 		return (dialect instanceof PostgreSQLDialect || dialect instanceof CockroachDialect)
 				&& !session.getTransactionCoordinator().getTransactionCoordinatorBuilder().isJta();
 	}
 
 	/**
-	 * Try a read behind a savepoint, in a session that Hibernate may mark for rollback.
+	 * Return whether an entity can be read by its id. The read runs behind a savepoint
+	 * and in a second session, so that a failure does not end the application's
+	 * transaction.
 	 */
 	private static boolean probe(SessionImplementor session, TrackedEntity sample) {
 		Connection connection = session.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection();

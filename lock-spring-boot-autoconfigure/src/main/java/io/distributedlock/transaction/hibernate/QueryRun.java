@@ -39,8 +39,8 @@ final class QueryRun {
 		this.refresher = refresher;
 		this.code = code;
 		this.query = query;
-		// A query with a lock mode would fail for an old version before that can be
-		// refreshed, unless the entity has no lock mode
+		// Clear the lock modes of old entities for a locking query. Otherwise Hibernate
+		// checks their versions, and fails before they can be refreshed.
 		boolean locking = query.getHibernateLockMode() != null && query.getHibernateLockMode() != LockMode.NONE;
 		for (TrackedEntity entity : locking ? entities.all() : List.<TrackedEntity>of()) {
 			if (entity.canBeNewerFor(code) && !entity.lockMode().greaterThan(LockMode.READ) && entity.hasRow()

@@ -105,7 +105,8 @@ final class Refresher {
 	}
 
 	private static LoadedEntity inspectAndReport(TrackedEntity entity, LockedCode code) {
-		// A change of the locked code itself is left to the guard
+		// Record the changes of the locked code first. They are not reported here,
+		// because the LostUpdateGuard checks them.
 		entity.noteChanges(code);
 		LoadedEntity loaded = entity.inspect();
 		if (entity.changedBlindlyBy() != null || entity.lockMode() == LockMode.WRITE
@@ -146,7 +147,8 @@ final class Refresher {
 		}
 		Map<EntityPersister, List<TrackedEntity>> byType = new LinkedHashMap<>();
 		for (TrackedEntity entity : due) {
-			// A refresh accepts all changes, so their author must be known by then
+			// Record which code has changed the entity now, because a refresh accepts all
+			// changes without an author
 			entity.noteChanges(code);
 			byType.computeIfAbsent(entity.type(), (type) -> new ArrayList<>()).add(entity);
 		}
@@ -183,7 +185,7 @@ final class Refresher {
 	private void whileActive(Runnable action) {
 		CacheMode cacheMode = this.session.getCacheMode();
 		FlushMode flushMode = this.session.getHibernateFlushMode();
-		// The second-level cache may be as old as the context
+		// Bypass the second-level cache, which may be as old as the context
 		this.session.setCacheMode(CacheMode.IGNORE);
 		this.session.setHibernateFlushMode(FlushMode.MANUAL);
 		this.active = true;
@@ -205,7 +207,7 @@ final class Refresher {
 
 	/**
 	 * Select the entities that may be refreshed. One query compares all of them with
-	 * their rows, unless to reload is as cheap and cannot hurt.
+	 * their rows, unless there is just one, whose reload is as cheap and cannot hurt.
 	 * @return these entities, each with whether its row must be reloaded
 	 */
 	private Map<TrackedEntity, Boolean> compare(List<TrackedEntity> group, Reason reason, boolean queried,
@@ -230,7 +232,9 @@ final class Refresher {
 				}
 				else if (reason != Reason.NAMED
 						|| (row != null && loaded.hasElementsOf(row) && !loaded.differsInSettableEmbeddable(row))) {
-					// A repeated query fills a collection only after the row was reloaded
+					// After a query, reload the row also if only a collection differs.
+					// The repeated query fills a collection only after its owner was
+					// reloaded.
 					selected.put(entity, row == null || !loaded.hasValuesOf(row)
 							|| (queried && reason == Reason.READ && !loaded.hasElementsOf(row)));
 				}

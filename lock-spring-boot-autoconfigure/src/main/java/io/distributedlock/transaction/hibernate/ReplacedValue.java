@@ -8,7 +8,8 @@ import java.util.function.BooleanSupplier;
  * because entities may share a value, and a loop over the collection would fail.
  *
  * @param attribute the name of the attribute
- * @param changed tells whether what the entity no longer has was changed since
+ * @param changed tells whether the former value or elements have been changed since the
+ * reload
  * @param call the call whose code had the entity reloaded
  */
 record ReplacedValue(String attribute, BooleanSupplier changed, LockedCall call) {

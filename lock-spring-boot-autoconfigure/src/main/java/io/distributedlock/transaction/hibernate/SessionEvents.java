@@ -34,12 +34,14 @@ import org.springframework.util.ReflectionUtils;
 final class SessionEvents implements LoadEventListener, PreUpdateEventListener, DeleteEventListener {
 
 	/**
-	 * Its return type differs between the versions of Hibernate.
+	 * Called by reflection, because its return type differs between the versions of
+	 * Hibernate.
 	 */
 	private static final Method GET_SESSION = ClassUtils.getMethod(AbstractEvent.class, "getSession");
 
 	/**
-	 * Only a cache: the factories hold their listeners.
+	 * Caches the listener of each factory. Its references can be weak, because each
+	 * factory holds its listener.
 	 */
 	private static final Map<SessionFactoryImplementor, SessionEvents> BY_FACTORY = new ConcurrentReferenceHashMap<>(4,
 			ConcurrentReferenceHashMap.ReferenceType.WEAK);
@@ -87,7 +89,8 @@ final class SessionEvents implements LoadEventListener, PreUpdateEventListener, 
 
 	@Override
 	public void onLoad(LoadEvent event, LoadType type) {
-		// The other types resolve associations
+		// Only GET and LOAD are lookups by the application. Hibernate uses the other
+		// types to resolve associations.
 		TrackedSession session = (type == GET || type == LOAD) ? this.sessions.get(event.getSession()) : null;
 		if (session != null) {
 			session.beforeFind(event.getEntityClassName(), event.getEntityId());

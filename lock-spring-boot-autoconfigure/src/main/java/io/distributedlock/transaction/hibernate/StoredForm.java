@@ -51,7 +51,8 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 	private static final int NANOS = 9;
 
 	/**
-	 * What MySQL and MariaDB return of a {@code float} column.
+	 * The six significant digits that MySQL and MariaDB return for a {@code float}
+	 * column.
 	 */
 	private static final MathContext FLOAT_DIGITS = new MathContext(6, RoundingMode.HALF_EVEN);
 
@@ -101,7 +102,8 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 				|| (isStartOfDay(written, stored) && column.get().type() == Types.DATE)) {
 			return true;
 		}
-		// Some drivers drop the fraction of a second, whatever the column can hold
+		// Accept a time that is rounded to whole seconds in doubt, because some drivers
+		// drop the fraction whatever the column can hold
 		return isRoundedFrom(0, exact, rounded)
 				&& ((this.inDoubt && !(written instanceof Duration)) || column.get().roundsTime(exact, rounded));
 	}
@@ -180,7 +182,8 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 					(statement) -> {
 						ResultSetMetaData result = statement.executeQuery().getMetaData();
 						String name = result.getColumnTypeName(1).toLowerCase(Locale.ROOT);
-						// A floating-point column reports a scale of 0, too
+						// A scale of 0 does not prove that the column rounds to integers,
+						// because a floating-point column reports it, too
 						boolean fixed = result.getScale(1) > 0
 								|| (result.getPrecision(1) > 0 && name.matches("numeric|number|decimal.*|.*int.*"));
 						return new Column(result.getColumnType(1), name, fixed ? result.getScale(1) : -1);
@@ -204,7 +207,7 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 		}
 
 		boolean roundsTime(BigDecimal exact, BigDecimal rounded) {
-			// A column of integers counts the nanoseconds of a duration
+			// A column of integers does not round: it holds a duration as nanoseconds
 			return this.scale != 0 && isRounded(exact, rounded, Math.max(this.scale, 0));
 		}
 

@@ -36,7 +36,8 @@ final class StoredRows implements AutoCloseable {
 	private final SessionImplementor session;
 
 	StoredRows(SessionImplementor original) {
-		// Only this type has the method in all versions of Hibernate
+		// The variable is a SessionFactory, because only that type has the same
+		// withOptions() in all versions of Hibernate
 		SessionFactory factory = original.getFactory();
 		SessionBuilder builder = factory.withOptions()
 			.connection(original.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection())
@@ -64,7 +65,8 @@ final class StoredRows implements AutoCloseable {
 	 */
 	@Nullable LoadedEntity read(EntityPersister type, Object id, LockMode mode) {
 		if (mode != LockMode.NONE && type instanceof UnionSubclassEntityPersister union && union.hasSubclasses()) {
-			// Hibernate reads this type from a union of tables, which cannot be locked
+			// Lock the row in its own table first. Hibernate reads this type from a union
+			// of tables, which cannot be locked.
 			execute(this.session,
 					"select 1 from %s where %s=?%s".formatted(type.getMappedTableDetails().getTableName(),
 							String.join("=? and ", union.getIdentifierColumnNames()),
@@ -81,8 +83,10 @@ final class StoredRows implements AutoCloseable {
 		EntityKey key = this.session.generateEntityKey(id, type);
 		Object row = context.getEntity(key);
 		if (mode != LockMode.NONE && row != null && context.getNumberOfManagedEntities() > 1) {
-			// Hibernate has loaded the other side of a one-to-one with a plain query, and
-			// may have filled the entity from its join. It need not do so again.
+			// Load the row again. Hibernate has loaded the other side of a one-to-one
+			// with a plain query, and may have filled the entity from that join. The
+			// other side is in the session now, so the second load does not repeat that
+			// query.
 			context.removeEntityHolder(key);
 			context.removeEntry(row);
 			load.run();
@@ -101,7 +105,8 @@ final class StoredRows implements AutoCloseable {
 	}
 
 	/**
-	 * An empty fetch graph avoids joins, whose rows a locking read would lock, too.
+	 * Run a read with an empty fetch graph. That avoids joins, whose rows a locking read
+	 * would lock, too.
 	 */
 	private void withoutAssociations(EntityPersister type, Runnable read) {
 		if (!Map.class.isAssignableFrom(type.getMappedClass())) {

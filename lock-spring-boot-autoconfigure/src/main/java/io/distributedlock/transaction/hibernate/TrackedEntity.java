@@ -27,7 +27,8 @@ final class TrackedEntity {
 	private long readAt;
 
 	/**
-	 * When its row was read. The caller may have got older collections back since.
+	 * When its row was read. This is later than {@code readAt} if the caller has got its
+	 * older collections back since.
 	 */
 	private long rowReadAt;
 
@@ -60,7 +61,8 @@ final class TrackedEntity {
 	private @Nullable LockedCall changedAfterUndoBy;
 
 	/**
-	 * The only code that has seen the current version, if a refresh has advanced it.
+	 * The locked code whose refresh has advanced the version, or that has asked for the
+	 * entity since. Any other code may still rely on the former version.
 	 */
 	private @Nullable LockedCode versionSeenBy;
 
@@ -135,9 +137,11 @@ final class TrackedEntity {
 	}
 
 	/**
-	 * Return whether a plain query may return newer data. The snapshot from which the
-	 * entity was read has none, and is even older if a locking read has seen past it. A
-	 * version check that is due must see the version as it was.
+	 * Return whether the entity is older than the locks of some code, and a plain query
+	 * may return newer data. That is not so if the entity was read from the current
+	 * snapshot, or with a locking read that has seen past it. An entity with an
+	 * optimistic lock mode is left out, because the check at the commit must see its
+	 * version as it was.
 	 */
 	boolean canBeNewerFor(LockedCode code) {
 		LockMode mode = lockMode();
@@ -146,8 +150,9 @@ final class TrackedEntity {
 	}
 
 	/**
-	 * Return whether a refresh is safe. An entity that was outdated is refreshed despite
-	 * changes, or the next locked code could see older data than the last.
+	 * Return whether a refresh is safe. An entity that the last reload found outdated is
+	 * refreshed even if it has changes. Otherwise later locked code could see older data
+	 * than earlier locked code did.
 	 */
 	boolean isRefreshable(LoadedEntity loaded) {
 		return loaded.isReloadable() || this.wasOutdated;
@@ -284,13 +289,14 @@ final class TrackedEntity {
 	}
 
 	/**
-	 * Note that the entity is current.
+	 * Note that a refresh has made the entity current.
 	 * <p>
-	 * If the locked code neither changes nor returns it, the caller gets back the
-	 * collections that it may have filtered, and all of it if the version has advanced.
-	 * To refuse later changes would not be enough: a caller that assigns what the other
-	 * writer has assigned, too, would change nothing. A changed entity stays current,
-	 * because its callbacks may run only with the caller's commit.
+	 * If the locked code neither changes nor returns the entity, the refresh is undone at
+	 * its end: for the collections that a query may have filtered, and for the whole
+	 * entity if the version has advanced. Refusing later changes would not be enough,
+	 * because a caller that assigns the same value as the other writer would cause no
+	 * change to refuse. A changed entity stays current, because its callbacks may run
+	 * only with the caller's commit.
 	 * @param before the entity as it was
 	 */
 	void reloaded(LoadedEntity before, LockedCode code, long now) {

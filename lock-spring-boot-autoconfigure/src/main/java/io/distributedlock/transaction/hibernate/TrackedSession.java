@@ -32,8 +32,8 @@ final class TrackedSession implements SessionEventListener {
 	private static final Log logger = LogFactory.getLog(TrackedSession.class);
 
 	/**
-	 * A warning is due after so many locks, each of which had to compare so many
-	 * entities.
+	 * The cost is reported after this many locks that each had to compare at least
+	 * {@link #MANY_ENTITIES} entities.
 	 */
 	private static final int MANY_LOCKS = 100;
 
@@ -88,7 +88,8 @@ final class TrackedSession implements SessionEventListener {
 					.stream()
 					.allMatch((key) -> this.running.stream()
 						.anyMatch((code) -> !code.hasEnded() && code.call().keys().contains(key)))) {
-			// The same code goes on
+			// A call that only re-enters locks of running code counts as a part of that
+			// code
 			this.refresher.refreshNamed(call, outer, routed);
 			return null;
 		}
@@ -96,7 +97,8 @@ final class TrackedSession implements SessionEventListener {
 		long lockedAt = call.hasAcquired() ? this.entities.countLock()
 				: call.keys().stream().mapToLong((key) -> this.keptSince.getOrDefault(key, 0L)).max().orElse(0);
 		if (lockedAt == 0) {
-			// The lock is older than all entities
+			// The locks were held before the entities were read, so there is nothing to
+			// watch
 			return null;
 		}
 		if (call.hasAcquired() && this.session.isTransactionInProgress()) {
@@ -122,7 +124,8 @@ final class TrackedSession implements SessionEventListener {
 			}
 		}
 		catch (RuntimeException ex) {
-			// The lock must be released, and the flush meets the same getter or converter
+			// Only log the failure, because the lock must be released. A getter or
+			// converter that has failed here fails again in the flush.
 			logger.debug("The entities could not be compared at the end of locked code", ex);
 		}
 		finally {
@@ -143,7 +146,8 @@ final class TrackedSession implements SessionEventListener {
 
 	/**
 	 * Return whether entities must be left alone: Hibernate is working on them, or the
-	 * transaction has failed. It then loses no update, and PostgreSQL accepts no query.
+	 * transaction has failed. A failed transaction cannot lose an update, and PostgreSQL
+	 * accepts no query.
 	 */
 	private boolean isBusy() {
 		PersistenceContext context = context();
@@ -163,7 +167,8 @@ final class TrackedSession implements SessionEventListener {
 
 	void beforeFind(String entityName, Object id) {
 		LockedCode code = innermost();
-		// A merge looks its entity up, too, but only to overwrite it
+		// The lookup of a merge (the cascading fetch profile) needs no refresh, because
+		// the merge overwrites the entity
 		if (code == null || isBusy() || this.session.getLoadQueryInfluencers().hasEnabledCascadingFetchProfile()) {
 			return;
 		}
@@ -234,13 +239,15 @@ final class TrackedSession implements SessionEventListener {
 
 	void beforeRemove(Object reference) {
 		LockedCode code = innermost();
-		// A flush removes the orphans of changes that any code may have made
+		// Outside locked code, a cascading removal is not checked. A flush removes
+		// orphans that way, and any code may have made them orphans.
 		if (!Hibernate.isInitialized(reference) || hasFailed() || (code == null && context().getCascadeLevel() > 0)) {
 			return;
 		}
 		Object instance = Hibernate.unproxy(reference);
 		if (code != null && code.hasSnapshot() && this.entities.known(instance) == null && !isBusy()) {
-			// What the code has read itself may be old, too
+			// In an old snapshot, even an entity that the locked code has read itself may
+			// be outdated, so list it for the guard
 			this.entities.noteChanges(code);
 		}
 		TrackedEntity entity = this.entities.find(instance);

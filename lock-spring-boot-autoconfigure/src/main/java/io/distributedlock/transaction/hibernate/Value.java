@@ -52,7 +52,7 @@ record Value(@Nullable Object value, Type type, @Nullable ModelPart mapping, Ses
 	}
 
 	private boolean matches(Value other, BiPredicate<Value, Value> parts) {
-		// Collections have rows of their own
+		// Collections are not compared here, because they have rows of their own
 		if (this.value == other.value || !isKnown(this.value) || !isKnown(other.value)
 				|| this.type.isCollectionType()) {
 			return true;
@@ -90,7 +90,7 @@ record Value(@Nullable Object value, Type type, @Nullable ModelPart mapping, Ses
 
 	@Override
 	public boolean equals(@Nullable Object other) {
-		// @Any compares only within a session
+		// Values of @Any count as equal, because comparing them needs a session
 		return other instanceof Value that
 				&& matches(that, (mine, theirs) -> mine.type.isAnyType() || mine.isEqualPart(theirs));
 	}
@@ -104,7 +104,8 @@ record Value(@Nullable Object value, Type type, @Nullable ModelPart mapping, Ses
 			}
 			return hash;
 		}
-		// A mutable value may be equal by its column alone
+		// A mutable value has a constant hash code, because it may equal another by its
+		// column alone
 		return (this.value == null || !isKnown(this.value) || this.type.isCollectionType() || this.type.isAnyType()
 				|| this.type.isMutable() || lacksId(this.value)) ? 0 : this.type.getHashCode(this.value, this.factory);
 	}

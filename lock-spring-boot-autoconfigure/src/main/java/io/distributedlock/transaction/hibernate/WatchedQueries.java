@@ -33,7 +33,8 @@ final class WatchedQueries implements InvocationHandler {
 			"entityManager", EntityManager.class);
 
 	/**
-	 * Streams are missing, as not all drivers accept a second query while one is open.
+	 * The methods of a query whose results are refreshed. Streams are left out, because
+	 * not all drivers accept a second query while one is open.
 	 */
 	private static final Set<String> READS = Set.of("getResultList", "getSingleResult", "getSingleResultOrNull", "list",
 			"uniqueResult", "uniqueResultOptional");
@@ -51,7 +52,8 @@ final class WatchedQueries implements InvocationHandler {
 	 * Watch the queries of a session of the current thread, until it is closed.
 	 */
 	static void install(SessionImplementor session, TrackedSession tracked) {
-		// A native image knows only the proxies of its build
+		// Queries are not watched in a native image, which can create only the proxies
+		// that were registered for its build
 		if (ENTITY_MANAGER == null || NativeDetector.inNativeImage()) {
 			return;
 		}
@@ -88,14 +90,15 @@ final class WatchedQueries implements InvocationHandler {
 	private @Nullable Object invokeOnQuery(Query query, Object proxy, Method method,
 			@Nullable Object @Nullable [] arguments) throws Throwable {
 		if (method.getName().equals("unwrap")) {
-			// Spring Data asks any proxy for its target with null
+			// Spring Data calls unwrap(null) on any proxy to get its target
 			return (arguments == null || arguments[0] == null) ? query : call(method, arguments);
 		}
 		if (!READS.contains(method.getName())) {
 			Object result = call(method, arguments);
 			return (result == query && method.getReturnType().isInstance(proxy)) ? proxy : result;
 		}
-		// The columns of a native query need not be those of the entity's row
+		// The results of a native query are not refreshed, because its columns need not
+		// be those of the entity's row
 		QueryRun run = (query instanceof SelectionQuery<?> selection && !(query instanceof NativeQuery<?>))
 				? this.session.beforeQuery(selection) : null;
 		if (run == null) {
