@@ -6,7 +6,7 @@ import java.util.List;
 import io.distributedlock.LockException;
 import io.distributedlock.engine.LockAttempt;
 import io.distributedlock.engine.LockListener;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.ListableBeanFactory;
@@ -21,11 +21,11 @@ final class LeaderCheck implements LockListener, SmartInitializingSingleton {
 
 	private final ListableBeanFactory beans;
 
-	private final Jobs jobs;
+	private final JobRegistry jobs;
 
 	private volatile List<String> keyEndings = List.of();
 
-	LeaderCheck(ListableBeanFactory beans, Jobs jobs) {
+	LeaderCheck(ListableBeanFactory beans, JobRegistry jobs) {
 		this.beans = beans;
 		this.jobs = jobs;
 	}

@@ -3,7 +3,7 @@ package io.distributedlock.autoconfigure;
 import io.distributedlock.LockOperations;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.interceptor.JobPostProcessor;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
@@ -25,15 +25,16 @@ class LockJobsConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static Jobs distributedLockJobs(ObjectProvider<LockOperations> operations, ObjectProvider<LockSettings> settings,
-			ObjectProvider<DistributedLockProperties> properties) {
-		return new Jobs(operations::getObject, () -> settings.getIfUnique(LockSettings::defaults).responseTimeout(),
+	static JobRegistry distributedLockJobs(ObjectProvider<LockOperations> operations,
+			ObjectProvider<LockSettings> settings, ObjectProvider<DistributedLockProperties> properties) {
+		return new JobRegistry(operations::getObject,
+				() -> settings.getIfUnique(LockSettings::defaults).responseTimeout(),
 				() -> properties.getIfUnique(DistributedLockProperties::new).getJobGracePeriod(), System::nanoTime);
 	}
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static JobPostProcessor distributedLockJobPostProcessor(Jobs jobs) {
+	static JobPostProcessor distributedLockJobPostProcessor(JobRegistry jobs) {
 		return new JobPostProcessor(jobs);
 	}
 
@@ -43,7 +44,7 @@ class LockJobsConfiguration {
 	 */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static SchedulingConfigurer distributedLockSchedulingConfigurer(Jobs jobs,
+	static SchedulingConfigurer distributedLockSchedulingConfigurer(JobRegistry jobs,
 			ObjectProvider<TaskScheduler> schedulers) {
 		return (registrar) -> jobs.observe(registrar, schedulers::getIfUnique);
 	}
@@ -54,7 +55,7 @@ class LockJobsConfiguration {
 	 */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static SchedulingListener distributedLockSchedulingListener(Jobs jobs) {
+	static SchedulingListener distributedLockSchedulingListener(JobRegistry jobs) {
 		return new SchedulingListener(jobs);
 	}
 
@@ -64,9 +65,9 @@ class LockJobsConfiguration {
 	 */
 	static class SchedulingListener implements ApplicationListener<ContextRefreshedEvent> {
 
-		private final Jobs jobs;
+		private final JobRegistry jobs;
 
-		SchedulingListener(Jobs jobs) {
+		SchedulingListener(JobRegistry jobs) {
 			this.jobs = jobs;
 		}
 

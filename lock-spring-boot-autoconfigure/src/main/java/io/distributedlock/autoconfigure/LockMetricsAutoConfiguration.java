@@ -2,7 +2,7 @@ package io.distributedlock.autoconfigure;
 
 import io.distributedlock.boot3.Boot3;
 import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.metrics.JobMeters;
 import io.distributedlock.metrics.LockFailureMeters;
 import io.distributedlock.metrics.LockMeters;
@@ -64,8 +64,8 @@ public final class LockMetricsAutoConfiguration {
 	}
 
 	@Bean
-	@ConditionalOnBean(Jobs.class)
-	JobMeters distributedLockJobMeters(Jobs jobs) {
+	@ConditionalOnBean(JobRegistry.class)
+	JobMeters distributedLockJobMeters(JobRegistry jobs) {
 		return new JobMeters(jobs);
 	}
 

@@ -2,7 +2,7 @@ package io.distributedlock.autoconfigure;
 
 import io.distributedlock.boot3.Boot3;
 import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.observation.LockAcquireObservationConvention;
 import io.distributedlock.observation.LockHoldObservationConvention;
 import io.distributedlock.observation.LockObservations;
@@ -35,7 +35,7 @@ public final class LockObservationAutoConfiguration {
 	@ConditionalOnMissingBean
 	LockObservations distributedLockObservations(ObservationRegistry registry, ObjectProvider<LockTemplate> template,
 			ObjectProvider<LockAcquireObservationConvention> acquireConvention,
-			ObjectProvider<LockHoldObservationConvention> holdConvention, ObjectProvider<Jobs> jobs) {
+			ObjectProvider<LockHoldObservationConvention> holdConvention, ObjectProvider<JobRegistry> jobs) {
 		LockObservations observations = new LockObservations(registry, () -> template.getObject().store().mode(),
 				acquireConvention.getIfAvailable(), holdConvention.getIfAvailable());
 		jobs.ifAvailable((available) -> available.onFailure(observations::jobFailed));

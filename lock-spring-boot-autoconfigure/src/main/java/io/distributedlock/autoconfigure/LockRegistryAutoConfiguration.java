@@ -3,7 +3,7 @@ package io.distributedlock.autoconfigure;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.integration.DistributedLockRegistry;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -34,8 +34,8 @@ public final class LockRegistryAutoConfiguration {
 
 	@Bean
 	@Lazy(false)
-	@ConditionalOnBean(Jobs.class)
-	LeaderCheck distributedLockLeaderCheck(ListableBeanFactory beans, Jobs jobs) {
+	@ConditionalOnBean(JobRegistry.class)
+	LeaderCheck distributedLockLeaderCheck(ListableBeanFactory beans, JobRegistry jobs) {
 		return new LeaderCheck(beans, jobs);
 	}
 

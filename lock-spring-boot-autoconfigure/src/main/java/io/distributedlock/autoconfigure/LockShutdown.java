@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.memory.MemoryLockStore;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -93,7 +93,7 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 		this.running = false;
 		ConfigurableListableBeanFactory beans = this.context.getBeanFactory();
 		// The jobs outlast the locks, in order to report what the stop has left out
-		Set<String> needed = new HashSet<>(List.of(beans.getBeanNamesForType(Jobs.class, false, false)));
+		Set<String> needed = new HashSet<>(List.of(beans.getBeanNamesForType(JobRegistry.class, false, false)));
 		this.destroyedLast.forEach((template) -> addWithDependencies(template, needed));
 		String[] names = beans.getSingletonNames();
 		for (String template : this.destroyedLast) {

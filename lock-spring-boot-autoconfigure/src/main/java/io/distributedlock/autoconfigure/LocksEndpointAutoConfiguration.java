@@ -6,7 +6,7 @@ import io.distributedlock.actuate.endpoint.LocksEndpoint;
 import io.distributedlock.actuate.endpoint.LocksEndpointWebExtension;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.event.LockEventPublisher;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.metrics.HotKeys;
 import io.distributedlock.metrics.LockStatistics;
 
@@ -51,7 +51,7 @@ public final class LocksEndpointAutoConfiguration {
 	@Bean
 	@ConditionalOnMissingBean
 	LocksEndpoint locksEndpoint(ObjectProvider<LockTemplate> template, LockStatistics statistics, HotKeys hotKeys,
-			LockEventPublisher lockEvents, ApplicationEventPublisher auditEvents, ObjectProvider<Jobs> jobs) {
+			LockEventPublisher lockEvents, ApplicationEventPublisher auditEvents, ObjectProvider<JobRegistry> jobs) {
 		LockInspector inspector = new LockInspector(template::getObject, statistics, hotKeys);
 		LocksEndpoint endpoint = new LocksEndpoint(inspector,
 				new ForcedRelease(inspector, lockEvents::publish, auditEvents));

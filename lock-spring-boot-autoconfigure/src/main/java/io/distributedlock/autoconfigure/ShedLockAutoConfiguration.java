@@ -1,7 +1,7 @@
 package io.distributedlock.autoconfigure;
 
 import io.distributedlock.LockOperations;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.shedlock.DistributedLockProvider;
 import net.javacrumbs.shedlock.core.LockProvider;
 
@@ -25,8 +25,8 @@ import org.springframework.context.annotation.Lazy;
 public final class ShedLockAutoConfiguration {
 
 	@Bean
-	@ConditionalOnBean(Jobs.class)
-	ShedLockCheck distributedLockShedLockCheck(ListableBeanFactory beans, Jobs jobs) {
+	@ConditionalOnBean(JobRegistry.class)
+	ShedLockCheck distributedLockShedLockCheck(ListableBeanFactory beans, JobRegistry jobs) {
 		return new ShedLockCheck(beans, jobs);
 	}
 

@@ -5,7 +5,7 @@ import java.time.Duration;
 import io.distributedlock.LockException;
 import io.distributedlock.engine.LockAttempt;
 import io.distributedlock.engine.LockListener;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.shedlock.DistributedLockProvider;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +18,7 @@ import org.springframework.beans.factory.ListableBeanFactory;
  * @param beans has the lock provider, if the application uses it
  * @param jobs warns of the other application
  */
-record ShedLockCheck(ListableBeanFactory beans, Jobs jobs) implements LockListener {
+record ShedLockCheck(ListableBeanFactory beans, JobRegistry jobs) implements LockListener {
 
 	@Override
 	public boolean isActive() {

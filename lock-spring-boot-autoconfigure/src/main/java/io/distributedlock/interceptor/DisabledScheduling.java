@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 import io.distributedlock.interceptor.call.LockedMethod;
-import io.distributedlock.job.Job;
+import io.distributedlock.job.JobDefinition;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
@@ -52,7 +52,7 @@ final class DisabledScheduling {
 
 	private static Stream<Method> scheduledMethods(Class<?> type) {
 		try {
-			return TargetMethod.methodsOf(ClassUtils.getUserClass(type)).stream().filter(Job::isScheduled);
+			return TargetMethod.methodsOf(ClassUtils.getUserClass(type)).stream().filter(JobDefinition::isScheduled);
 		}
 		catch (IllegalStateException | LinkageError ex) {
 			logger.debug("The methods of a bean are not known", ex);

@@ -7,7 +7,7 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.interceptor.call.LockInterceptor;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.job.Firing;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -36,13 +36,13 @@ public final class JobPostProcessor implements BeanPostProcessor, AopInfrastruct
 
 	private static final String ATTRIBUTE = Firing.class.getName();
 
-	private final Jobs jobs;
+	private final JobRegistry jobs;
 
 	/**
 	 * Create a post-processor.
 	 * @param jobs the jobs of the application context
 	 */
-	public JobPostProcessor(Jobs jobs) {
+	public JobPostProcessor(JobRegistry jobs) {
 		this.jobs = jobs;
 	}
 

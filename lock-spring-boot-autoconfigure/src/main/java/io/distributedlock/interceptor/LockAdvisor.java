@@ -17,7 +17,7 @@ import io.distributedlock.interceptor.call.LockInterceptor;
 import io.distributedlock.interceptor.call.SubscriptionScope;
 import io.distributedlock.interceptor.key.KeySettings;
 import io.distributedlock.interceptor.key.LockEvaluationContext;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.once.Marks;
 import org.jspecify.annotations.Nullable;
 
@@ -163,7 +163,7 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 		Assert.isInstanceOf(ConfigurableBeanFactory.class, beanFactory);
 		ConfigurableBeanFactory factory = (ConfigurableBeanFactory) beanFactory;
 		this.overrides = new LockOverrideRegistry(this.overridesByName);
-		Jobs jobs = factory.getBeanProvider(Jobs.class).getIfAvailable();
+		JobRegistry jobs = factory.getBeanProvider(JobRegistry.class).getIfAvailable();
 		LockAnnotationParser parser = new LockAnnotationParser(new EmbeddedValueResolver(factory),
 				new KeySettings(new SpelExpressionParser(), LockEvaluationContext.shared(factory), this.holdFormerKeys),
 				this.overrides, this.maxTtl, jobs);

@@ -22,8 +22,8 @@ import io.distributedlock.interceptor.call.LockedResult;
 import io.distributedlock.interceptor.key.KeySettings;
 import io.distributedlock.interceptor.key.LockKeyExpression;
 import io.distributedlock.interceptor.key.LockVariables;
-import io.distributedlock.job.Job;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobDefinition;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.once.OnceFor;
 import org.jspecify.annotations.Nullable;
 
@@ -45,7 +45,7 @@ import org.springframework.util.StringValueResolver;
  * @param jobs where jobs are registered, or null if the context has no such bean
  */
 record LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys, LockOverrideRegistry overrides,
-		@Nullable Duration maxTtl, @Nullable Jobs jobs) {
+		@Nullable Duration maxTtl, @Nullable JobRegistry jobs) {
 
 	/**
 	 * Check that a proxy can intercept a method.
@@ -151,7 +151,7 @@ record LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys,
 			reader = reader.withNote(" The settings of 'distributed-lock.locks' for '%s' count, too.".formatted(name));
 		}
 		LockSpec named = (explicitName != null) ? LockSpec.of(explicitName) : LockSpec.ofKey(name).withName(name);
-		Job job = job(merged, method, reader);
+		JobDefinition job = job(merged, method, reader);
 		LockSpec spec = spec(named, annotation, override, reader);
 		OnContention onContention = Objects.requireNonNullElse(override.onContention(), annotation.onContention());
 		OnStoreFailure onStoreFailure = Objects.requireNonNullElse(override.onStoreFailure(),
@@ -227,14 +227,14 @@ record LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys,
 		}
 	}
 
-	private @Nullable Job job(MergedAnnotation<DistributedLock> annotation, TargetMethod target,
+	private @Nullable JobDefinition job(MergedAnnotation<DistributedLock> annotation, TargetMethod target,
 			AttributeReader reader) {
 		Method method = target.method();
 		boolean bySchedule = annotation.getString("minHold").equals(DistributedLock.BY_SCHEDULE);
 		// Spring refuses @Scheduled on a method with parameters, such as a tenant
 		if ((bySchedule || annotation.getMetaTypes().contains(ScheduledLock.class))
-				&& (Job.isScheduled(method) || !annotation.getString("key").isEmpty())) {
-			return new Job(method, (text) -> reader.resolve("schedule", text), this.maxTtl);
+				&& (JobDefinition.isScheduled(method) || !annotation.getString("key").isEmpty())) {
+			return new JobDefinition(method, (text) -> reader.resolve("schedule", text), this.maxTtl);
 		}
 		if (bySchedule) {
 			throw reader.invalid(

@@ -21,7 +21,7 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
-import io.distributedlock.job.Job;
+import io.distributedlock.job.JobDefinition;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -192,7 +192,7 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 				locked.map(LockedMethod::problem)
 					.ifPresent((problem) -> warnings
 						.add(problem.getMessage() + " Until then, each call of the method fails."));
-				if (locked.isPresent() && !locked.get().isForOneCaller() && Job.isScheduled(method)) {
+				if (locked.isPresent() && !locked.get().isForOneCaller() && JobDefinition.isScheduled(method)) {
 					warnings.add(("%s is @Scheduled. Despite its lock, it may run on several instances, one after the "
 							+ "other, or fail because the lock is busy. To run it on one instance, write "
 							+ "@ScheduledLock instead of @DistributedLock.")

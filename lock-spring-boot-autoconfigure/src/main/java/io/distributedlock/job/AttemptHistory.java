@@ -105,7 +105,7 @@ final class AttemptHistory {
 	 * @return whether the store has them all
 	 */
 	boolean restoreOwnRecords() {
-		return latestFirst(this.byKey).stream().allMatch((attempt) -> Jobs.await(attempt.copy.restore()));
+		return latestFirst(this.byKey).stream().allMatch((attempt) -> JobRegistry.await(attempt.copy.restore()));
 	}
 
 	/**
@@ -113,7 +113,7 @@ final class AttemptHistory {
 	 * wait for the replies.
 	 */
 	boolean areSeenRecordsStored() {
-		return latestFirst(this.seen).stream().allMatch((other) -> other.isIn(Jobs.await(other.store().peek())));
+		return latestFirst(this.seen).stream().allMatch((other) -> other.isIn(JobRegistry.await(other.store().peek())));
 	}
 
 	private synchronized <T> List<T> latestFirst(Map<String, T> entries) {
@@ -164,7 +164,7 @@ final class AttemptHistory {
 	 * @param owner the owner ID in that record
 	 * @param claimed whether the due time was claimed; otherwise the lock was busy
 	 */
-	record Seen(JobStore store, int round, long version, String owner, boolean claimed) {
+	record Seen(JobRequests store, int round, long version, String owner, boolean claimed) {
 
 		private Seen and(Seen other) {
 			Seen later = (other.version > this.version) ? other : this;

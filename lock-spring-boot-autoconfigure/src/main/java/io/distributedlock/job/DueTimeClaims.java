@@ -26,7 +26,7 @@ import org.springframework.util.StringUtils;
  * @param record its record, which a claim changes
  * @param now the time by the clock of the store, in milliseconds
  */
-record DueTimeClaims(Job job, JobRecord record, long now) {
+record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 
 	/**
 	 * A clock that is ahead by more milliseconds is wrong, not just inexact.

@@ -74,7 +74,7 @@ public final class Firing {
 	 * @param jobs the jobs of the application context, or null if it has none
 	 * @return the cause
 	 */
-	public static Firing current(@Nullable Jobs jobs) {
+	public static Firing current(@Nullable JobRegistry jobs) {
 		Firing firing = bound.get();
 		if (firing != null && (firing.source == null || firing.route != null)) {
 			return firing.forCall();

@@ -184,7 +184,7 @@ final class FiringScheduler implements TaskScheduler {
 			this.schedulesOfLastMethod.clear();
 		}
 		return new Task(kind, this.schedulesOfLastMethod.merge(kind, 1, Integer::sum) - 1,
-				Math.max(Job.bounded(interval), 1));
+				Math.max(JobDefinition.bounded(interval), 1));
 	}
 
 }

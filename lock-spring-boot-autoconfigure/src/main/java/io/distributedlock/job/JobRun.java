@@ -64,17 +64,17 @@ public final class JobRun {
 
 	private static final CompletableFuture<Boolean> NOTHING_TO_DO = CompletableFuture.completedFuture(false);
 
-	private final Jobs jobs;
+	private final JobRegistry jobs;
 
-	private final JobStore store;
+	private final JobRequests store;
 
-	private final Job job;
+	private final JobDefinition job;
 
 	private final LockSpec spec;
 
 	private final Firing firing;
 
-	private final @Nullable KnownJob known;
+	private final @Nullable JobHistory known;
 
 	private final KeyHistory history;
 
@@ -91,7 +91,8 @@ public final class JobRun {
 
 	private volatile boolean keepsIdleLock;
 
-	JobRun(Jobs jobs, JobStore store, Job job, LockSpec spec, Firing firing, OnStoreFailure onStoreFailure) {
+	JobRun(JobRegistry jobs, JobRequests store, JobDefinition job, LockSpec spec, Firing firing,
+			OnStoreFailure onStoreFailure) {
 		this.jobs = jobs;
 		this.store = store;
 		this.job = job;
@@ -108,7 +109,7 @@ public final class JobRun {
 	 * while the lock is busy. No other instance could remove an idle lock from the former
 	 * key.
 	 */
-	private static boolean needsPlainHold(Job job, LockSpec spec) {
+	private static boolean needsPlainHold(JobDefinition job, LockSpec spec) {
 		return job.isAnnotated() && !spec.formerKeys().isEmpty();
 	}
 
@@ -227,7 +228,7 @@ public final class JobRun {
 		JobRecord record = new JobRecord(snapshot.text());
 		String holder = snapshot.holder();
 		boolean ofLastRun = record.text(JobRecord.OWNER).equals(holder);
-		if (holder == null || Jobs.isIdle(snapshot, holder)) {
+		if (holder == null || JobRegistry.isIdle(snapshot, holder)) {
 			return Chance.OPEN;
 		}
 		return (hasUnusedClaim(record) || (!ofLastRun && this.jobs.template().isOwn(holder))) ? Chance.LEFT_OVER

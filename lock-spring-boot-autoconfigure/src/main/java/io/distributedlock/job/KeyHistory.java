@@ -22,7 +22,7 @@ final class KeyHistory {
 
 	private final String key;
 
-	private final Job job;
+	private final JobDefinition job;
 
 	private final Map<PlannedTask, Caller> tasks = new ConcurrentHashMap<>();
 
@@ -42,7 +42,7 @@ final class KeyHistory {
 	 */
 	private long busy;
 
-	KeyHistory(String key, Job job) {
+	KeyHistory(String key, JobDefinition job) {
 		this.key = key;
 		this.job = job;
 	}

@@ -46,11 +46,11 @@ final class KeyIndex {
 
 	private static final int TRIES = 3;
 
-	private final Supplier<JobStore> store;
+	private final Supplier<JobRequests> store;
 
 	private final AtomicBoolean planned = new AtomicBoolean();
 
-	KeyIndex(Supplier<JobStore> store) {
+	KeyIndex(Supplier<JobRequests> store) {
 		this.store = store;
 	}
 
@@ -78,7 +78,7 @@ final class KeyIndex {
 	 * @param lockTtl for how long to lock the list
 	 * @param ttl for how long to keep it
 	 */
-	void update(KnownJob job, Duration lockTtl, Duration ttl) {
+	void update(JobHistory job, Duration lockTtl, Duration ttl) {
 		// No other instance can read the records in the memory of this one
 		if (this.store.get().isShared()) {
 			plan(job, lockTtl, ttl, TRIES);
@@ -86,7 +86,7 @@ final class KeyIndex {
 	}
 
 	@SuppressWarnings("FutureReturnValueIgnored")
-	private void plan(KnownJob job, Duration lockTtl, Duration ttl, int tries) {
+	private void plan(JobHistory job, Duration lockTtl, Duration ttl, int tries) {
 		if (tries > 0 && this.planned.compareAndSet(false, true)) {
 			LockTimer.SHARED.schedule(() -> {
 				this.planned.set(false);
@@ -103,13 +103,13 @@ final class KeyIndex {
 	 * @return false if another instance is writing it
 	 */
 	@SuppressWarnings("FutureReturnValueIgnored")
-	private CompletableFuture<Boolean> write(KnownJob job, Duration lockTtl, Duration ttl) {
+	private CompletableFuture<Boolean> write(JobHistory job, Duration lockTtl, Duration ttl) {
 		List<String> own = job.histories()
 			.stream()
 			.map((history) -> URLEncoder.encode(history.key(), StandardCharsets.UTF_8))
 			.filter(ENCODED_KEY.asMatchPredicate())
 			.toList();
-		JobStore list = this.store.get();
+		JobRequests list = this.store.get();
 		String owner = UUID.randomUUID().toString();
 		return list.peek().thenCompose((before) -> {
 			if (isUpToDate(before, own)) {
@@ -139,7 +139,7 @@ final class KeyIndex {
 		own.forEach(keys::remove);
 		keys.addAll(own);
 		record.set(KEYS,
-				keys.stream().skip(Math.max(keys.size() - KnownJob.MAX_KEYS, 0)).collect(Collectors.joining(",")));
+				keys.stream().skip(Math.max(keys.size() - JobHistory.MAX_KEYS, 0)).collect(Collectors.joining(",")));
 		record.set(JobRecord.START, snapshot.time());
 		return record.toString();
 	}

@@ -32,7 +32,7 @@ final class PeriodicTask extends PlannedTask {
 		this.task = task;
 		this.nanoTime = nanoTime;
 		this.origin = nanoTime.getAsLong();
-		this.first = Math.max(Job.bounded(initialDelay), 0);
+		this.first = Math.max(JobDefinition.bounded(initialDelay), 0);
 	}
 
 	@Override

@@ -19,7 +19,7 @@ import io.distributedlock.store.JobRecordStore.Snapshot;
  * @param ttl for how long to keep the record
  * @param lockTtl for how long to lock the job in order to write the record
  */
-record RecordCopy(JobStore store, String owner, long claimVersion, long version, String text, Duration ttl,
+record RecordCopy(JobRequests store, String owner, long claimVersion, long version, String text, Duration ttl,
 		Duration lockTtl) {
 
 	/**

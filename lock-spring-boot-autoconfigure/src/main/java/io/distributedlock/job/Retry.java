@@ -49,7 +49,7 @@ final class Retry {
 	 */
 	private static final Executor CHECKS = CompletionThreads.create();
 
-	private final Jobs jobs;
+	private final JobRegistry jobs;
 
 	private final PlannedTask task;
 
@@ -89,7 +89,7 @@ final class Retry {
 
 	private volatile boolean stopped;
 
-	Retry(Jobs jobs, PlannedTask task, Firing firing, Duration gracePeriod) {
+	Retry(JobRegistry jobs, PlannedTask task, Firing firing, Duration gracePeriod) {
 		this.jobs = jobs;
 		this.task = task;
 		this.firing = firing;
@@ -195,7 +195,7 @@ final class Retry {
 		}
 		boolean needed = false;
 		for (JobRun run : runs) {
-			Chance chance = Jobs.await(run.chance());
+			Chance chance = JobRegistry.await(run.chance());
 			if (chance == Chance.STORE_FAILS) {
 				return false;
 			}

@@ -48,7 +48,7 @@ final class TaskRegistry {
 
 	private volatile boolean hasJobsInCode;
 
-	void add(Job job, Class<?> beanClass, Consumer<PlannedTask> listener) {
+	void add(JobDefinition job, Class<?> beanClass, Consumer<PlannedTask> listener) {
 		this.hasJobs = true;
 		if (job.hasSchedule()) {
 			this.jobMethods.put(beanClass.getName() + simpleName(job.method()), listener);

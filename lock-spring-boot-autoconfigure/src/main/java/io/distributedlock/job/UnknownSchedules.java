@@ -16,7 +16,7 @@ import org.apache.commons.logging.LogFactory;
 final class UnknownSchedules {
 
 	// Applications have set the level of this logger
-	private static final Log logger = LogFactory.getLog(Jobs.class);
+	private static final Log logger = LogFactory.getLog("io.distributedlock.job.Jobs");
 
 	private static final Task BY_HAND = new Task(Kind.BY_HAND, 0, 0, 0);
 
@@ -31,7 +31,7 @@ final class UnknownSchedules {
 		this.warnings = warnings;
 	}
 
-	Firing resolve(Firing firing, Job job, LockSpec spec) {
+	Firing resolve(Firing firing, JobDefinition job, LockSpec spec) {
 		Kind kind = firing.kind();
 		if (kind != Kind.UNKNOWN && kind != Kind.REPEATED && kind != Kind.UNCERTAIN) {
 			return firing;

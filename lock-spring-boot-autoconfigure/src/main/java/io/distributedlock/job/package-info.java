@@ -5,7 +5,7 @@
  * <p>
  * Begin with {@code JobRun}, which claims the due time of a {@code Firing}.
  * {@code TaskRegistry} learns the due times from the scheduler, {@code Retry} tries one
- * again after a failure of the store, and {@code KnownJob} reports to the endpoint and
+ * again after a failure of the store, and {@code JobHistory} reports to the endpoint and
  * the gauges.
  */
 @NullMarked

@@ -6,8 +6,8 @@ import java.util.function.ToDoubleFunction;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.job.JobSummary;
-import io.distributedlock.job.Jobs;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
@@ -32,7 +32,7 @@ public final class JobMeters implements MeterBinder {
 	 */
 	private static final long FRESH = Duration.ofMillis(500).toNanos();
 
-	private final Jobs jobs;
+	private final JobRegistry jobs;
 
 	private volatile @Nullable Reading last;
 
@@ -40,7 +40,7 @@ public final class JobMeters implements MeterBinder {
 	 * Create the meters.
 	 * @param jobs the jobs
 	 */
-	public JobMeters(Jobs jobs) {
+	public JobMeters(JobRegistry jobs) {
 		this.jobs = jobs;
 	}
 

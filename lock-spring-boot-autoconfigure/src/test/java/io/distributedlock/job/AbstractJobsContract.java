@@ -286,10 +286,10 @@ public abstract class AbstractJobsContract {
 		// The first instance has not called the last key, and finds it in the store's
 		// list
 		await().atMost(Duration.ofMinutes(1))
-			.untilAsserted(
-					() -> assertThat((store.mode().equals("memory") ? this.b : this.a).getBean(Jobs.class).statuses())
-						.extracting((job) -> job.name() + " " + job.outcome())
-						.containsSubsequence("tenant::a, 1 succeeded", "tenant::b failed", "tenant::c succeeded"));
+			.untilAsserted(() -> assertThat(
+					(store.mode().equals("memory") ? this.b : this.a).getBean(JobRegistry.class).statuses())
+				.extracting((job) -> job.name() + " " + job.outcome())
+				.containsSubsequence("tenant::a, 1 succeeded", "tenant::b failed", "tenant::c succeeded"));
 		await().until(() -> gauge("failed", "tenant") == 1);
 	}
 

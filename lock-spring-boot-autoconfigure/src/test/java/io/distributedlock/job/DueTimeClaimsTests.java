@@ -33,11 +33,11 @@ class DueTimeClaimsTests {
 
 	private JobRecord record = new JobRecord("");
 
-	private Job job;
+	private JobDefinition job;
 
 	@BeforeEach
 	void readSchedules(TestInfo test) {
-		this.job = new Job(test.getTestMethod().orElseThrow(), UnaryOperator.identity(), null);
+		this.job = new JobDefinition(test.getTestMethod().orElseThrow(), UnaryOperator.identity(), null);
 	}
 
 	@Test

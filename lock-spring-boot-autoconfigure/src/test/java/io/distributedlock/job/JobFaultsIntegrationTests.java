@@ -119,7 +119,7 @@ class JobFaultsIntegrationTests {
 			LockTemplate locks = context.getBean(LockTemplate.class);
 			LockLease lease = await().ignoreExceptions()
 				.until(() -> locks.acquireAsync(LockSpec.of("job")).join(), LockLease::isHeld);
-			Supplier<Boolean> write = () -> Jobs.await(locks.store()
+			Supplier<Boolean> write = () -> JobRegistry.await(locks.store()
 				.jobRecords()
 				.write("job", locks.ownerOf(lease), 1, "text", Duration.ofHours(1))
 				.toCompletableFuture());

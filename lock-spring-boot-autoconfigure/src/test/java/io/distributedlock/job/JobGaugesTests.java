@@ -231,10 +231,10 @@ class JobGaugesTests {
 
 	@Test
 	void failingKeyStaysKnownAmongAnyNumberOfOthers() {
-		KnownJob known = new KnownJob("job", this.job.start(schedule("cron")).job, null);
+		JobHistory known = new JobHistory("job", this.job.start(schedule("cron")).job, null);
 		known.history("job::failing").ended(1, true);
-		IntStream.range(0, 3 * KnownJob.MAX_KEYS).forEach((i) -> known.history("job::" + i));
-		assertThat(known.histories()).hasSize(KnownJob.MAX_KEYS).extracting(KeyHistory::key).contains("job::failing");
+		IntStream.range(0, 3 * JobHistory.MAX_KEYS).forEach((i) -> known.history("job::" + i));
+		assertThat(known.histories()).hasSize(JobHistory.MAX_KEYS).extracting(KeyHistory::key).contains("job::failing");
 	}
 
 	@Test

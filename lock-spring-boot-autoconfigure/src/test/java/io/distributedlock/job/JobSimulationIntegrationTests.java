@@ -70,7 +70,7 @@ class JobSimulationIntegrationTests {
 					? "simulated" : method.invoke(this.memory, arguments)),
 			LockSettings.defaults());
 
-	private final Jobs jobs = new Jobs(() -> this.locks, () -> Duration.ofMinutes(1), () -> Duration.ZERO,
+	private final JobRegistry jobs = new JobRegistry(() -> this.locks, () -> Duration.ofMinutes(1), () -> Duration.ZERO,
 			this::nanoTime);
 
 	private final List<Instant> ran = new ArrayList<>();
@@ -102,7 +102,7 @@ class JobSimulationIntegrationTests {
 
 	private void simulate(TestInfo test, boolean delay, int periods) {
 		this.locks.start();
-		Job job = new Job(test.getTestMethod().orElseThrow(), UnaryOperator.identity(), null);
+		JobDefinition job = new JobDefinition(test.getTestMethod().orElseThrow(), UnaryOperator.identity(), null);
 		for (int i = 0; i < 3; i++) {
 			new Instance(job, delay).plan();
 		}
@@ -138,13 +138,13 @@ class JobSimulationIntegrationTests {
 		// Equal clocks let instances race between their steps
 		private final long skew = this.world.random.nextBoolean() ? 0 : this.world.random.nextLong(-5 * PERIOD, PERIOD);
 
-		private final Job job;
+		private final JobDefinition job;
 
 		private final boolean delay;
 
 		private final ManualScheduler.Entry entry;
 
-		Instance(Job job, boolean delay) {
+		Instance(JobDefinition job, boolean delay) {
 			this.job = job;
 			this.delay = delay;
 			ManualScheduler manual = new ManualScheduler(() -> Instant.ofEpochMilli(this.world.now + this.skew));
@@ -229,7 +229,7 @@ class JobSimulationIntegrationTests {
 
 		private boolean succeeds(CompletableFuture<?> step) {
 			try {
-				Jobs.await(step);
+				JobRegistry.await(step);
 				return true;
 			}
 			catch (LockNotAcquiredException ex) {

@@ -332,7 +332,7 @@ class RetryTests {
 			return this.runs.contains("e");
 		});
 		assertThat(this.runs).containsExactly("a", "b", "c", "d", "e");
-		patiently().untilAsserted(() -> assertThat(this.instances.get(0).getBean(Jobs.class).statuses())
+		patiently().untilAsserted(() -> assertThat(this.instances.get(0).getBean(JobRegistry.class).statuses())
 			.filteredOn((status) -> status.name().startsWith(job))
 			.extracting(JobStatus::outcome)
 			.hasSize(5)
@@ -465,7 +465,8 @@ class RetryTests {
 
 	@Test
 	void lateOutcomeLeavesTheRecordOfALaterRun() {
-		JobStore store = new JobStore(this.memory, this.memory.jobRecords(), "job", Duration.ofMinutes(1), () -> true);
+		JobRequests store = new JobRequests(this.memory, this.memory.jobRecords(), "job", Duration.ofMinutes(1),
+				() -> true);
 		Duration hour = Duration.ofHours(1);
 		RecordCopy late = new RecordCopy(store, "first", 5, 6, "owner=first end=1", hour, hour);
 		assertThat(new RecordCopy(store, "first", 5, 5, "owner=first", hour, hour).restore().join()).isTrue();
@@ -524,7 +525,7 @@ class RetryTests {
 		this.instances.add(JobApplication.start((beans) -> {
 			beans.registerBean(LockStore.class, () -> failing(LockStore.class, this.memory));
 			beans.addBeanFactoryPostProcessor((factory) -> factory.registerSingleton("distributedLockJobs",
-					new Jobs(() -> factory.getBean(LockOperations.class), () -> Duration.ofSeconds(20),
+					new JobRegistry(() -> factory.getBean(LockOperations.class), () -> Duration.ofSeconds(20),
 							() -> factory.getBean(DistributedLockProperties.class).getJobGracePeriod(),
 							() -> System.nanoTime() + this.ahead.get())));
 			beans.registerBean(ManualScheduler.class, () -> scheduler);

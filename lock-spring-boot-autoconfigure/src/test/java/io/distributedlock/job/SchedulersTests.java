@@ -67,7 +67,7 @@ class SchedulersTests {
 	void everyKindOfMethodRunsOnceThoughTheSecondInstanceFiresLater(String kind, CapturedOutput output) {
 		try (GenericApplicationContext first = start(kind, "shop")) {
 			await().atMost(Duration.ofMinutes(1))
-				.untilAsserted(() -> assertThat(first.getBean(Jobs.class).statuses())
+				.untilAsserted(() -> assertThat(first.getBean(JobRegistry.class).statuses())
 					.extracting((job) -> job.name() + " " + job.outcome())
 					.containsExactly("async succeeded", "flux succeeded", "future failed", "plain succeeded",
 							"qualified succeeded"));

@@ -135,8 +135,8 @@ final class SimulatedJob implements AutoCloseable {
 
 		private final SimulatedJob world = SimulatedJob.this;
 
-		final Jobs jobs = new Jobs(() -> this.world.locks, () -> Duration.ofMinutes(1), () -> Duration.ZERO,
-				this.world::nanoTime);
+		final JobRegistry jobs = new JobRegistry(() -> this.world.locks, () -> Duration.ofMinutes(1),
+				() -> Duration.ZERO, this.world::nanoTime);
 
 		final ManualScheduler scheduler = new ManualScheduler(() -> this.world.now);
 
@@ -145,7 +145,7 @@ final class SimulatedJob implements AutoCloseable {
 		 */
 		boolean blocked;
 
-		final Job job;
+		final JobDefinition job;
 
 		private final Method method;
 
@@ -159,7 +159,7 @@ final class SimulatedJob implements AutoCloseable {
 
 		Instance(String method) {
 			this.method = ReflectionUtils.findMethod(Instance.class, method);
-			this.job = new Job(this.method, UnaryOperator.identity(), null);
+			this.job = new JobDefinition(this.method, UnaryOperator.identity(), null);
 			this.jobs.add(this.job, Instance.class, SPEC, false);
 		}
 
@@ -200,9 +200,9 @@ final class SimulatedJob implements AutoCloseable {
 		void inCode() {
 			JobRun next = this.jobs.begin(this.job, SPEC, Firing.current(this.jobs), OnStoreFailure.THROW, true);
 			try {
-				Jobs.await(next.prepare());
-				this.lease = Jobs.await(this.world.locks.acquireAsync(next.spec()));
-				Jobs.await(next.claim(List.of(this.lease)));
+				JobRegistry.await(next.prepare());
+				this.lease = JobRegistry.await(this.world.locks.acquireAsync(next.spec()));
+				JobRegistry.await(next.claim(List.of(this.lease)));
 				this.run = next;
 				this.end = this.world.now.plus(this.world.runTime);
 			}

@@ -241,7 +241,7 @@ class TasksInCodeTests {
 			});
 			awaitCalls(calls);
 			await().until(() -> this.instances.get(0)
-				.getBean(Jobs.class)
+				.getBean(JobRegistry.class)
 				.statuses()
 				.stream()
 				.noneMatch((job) -> job.outcome().equals("running")));

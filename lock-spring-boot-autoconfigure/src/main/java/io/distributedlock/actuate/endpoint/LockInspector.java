@@ -21,7 +21,7 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockActivity;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.metrics.HotKeys;
 import io.distributedlock.metrics.LockStatistics;
 import io.distributedlock.metrics.LockStatistics.Counter;
@@ -161,7 +161,7 @@ public final class LockInspector {
 		List<Boolean> idle = awaitAll(locks.stream()
 			.map((lock) -> CompletableFuture.completedStage(lock.key())
 				.thenCompose(records::read)
-				.thenApply((record) -> lock.waiting() == 0 && Jobs.isIdle(record, lock.holder()))
+				.thenApply((record) -> lock.waiting() == 0 && JobRegistry.isIdle(record, lock.holder()))
 				.exceptionally((unreadable) -> false)));
 		return IntStream.range(0, locks.size()).filter((i) -> !idle.get(i)).mapToObj(locks::get).toList();
 	}

@@ -8,9 +8,9 @@ import java.util.concurrent.Future;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.job.Firing;
-import io.distributedlock.job.Job;
+import io.distributedlock.job.JobDefinition;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.job.JobRun;
-import io.distributedlock.job.Jobs;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,13 +22,13 @@ import org.jspecify.annotations.Nullable;
  */
 record JobCall(LockedCall call, @Nullable JobRun run) {
 
-	static JobCall of(LockedCall call, @Nullable Jobs jobs, Firing firing) {
+	static JobCall of(LockedCall call, @Nullable JobRegistry jobs, Firing firing) {
 		// A record belongs to one exclusive lock
 		boolean single = call.definitions().stream().filter((definition) -> definition.job() != null).count() == 1;
 		List<LockSpec> specs = new ArrayList<>(call.specs());
 		JobRun run = null;
 		for (int i = 0; i < specs.size(); i++) {
-			Job job = call.definitions().get(i).job();
+			JobDefinition job = call.definitions().get(i).job();
 			if (job != null) {
 				LockSpec spec = specs.get(i);
 				run = (jobs != null) ? jobs.begin(job, spec, firing, call.method().onStoreFailure(), single) : null;

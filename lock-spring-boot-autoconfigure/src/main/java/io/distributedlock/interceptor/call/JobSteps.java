@@ -11,8 +11,8 @@ import io.distributedlock.LockLeases;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.job.JobRun;
-import io.distributedlock.job.Jobs;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.util.function.SingletonSupplier;
@@ -35,10 +35,10 @@ final class JobSteps extends LockInterceptor.Steps {
 
 	@Override
 	List<LockLease> begin(LockedSection section, List<LockSpec> specs) {
-		Jobs.await(this.run.prepare());
+		JobRegistry.await(this.run.prepare());
 		List<LockLease> leases = super.begin(section, specs);
 		try {
-			Jobs.await(this.run.claim(leases));
+			JobRegistry.await(this.run.claim(leases));
 			return leases;
 		}
 		catch (Throwable ex) {
@@ -60,12 +60,12 @@ final class JobSteps extends LockInterceptor.Steps {
 	void end(List<LockLease> leases, @Nullable Object future, @Nullable Throwable failure) {
 		Throwable outcome = (failure != null) ? failure : JobCall.failureIn(future);
 		try {
-			Jobs.await(this.run.finish(outcome));
+			JobRegistry.await(this.run.finish(outcome));
 		}
 		finally {
 			release(leases, outcome);
 		}
-		Jobs.await(this.run.released());
+		JobRegistry.await(this.run.released());
 	}
 
 	/**

@@ -9,7 +9,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.OnContention;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.interceptor.key.LockKeyExpression;
-import io.distributedlock.job.Job;
+import io.distributedlock.job.JobDefinition;
 import io.distributedlock.once.OnceFor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -31,9 +31,9 @@ import org.jspecify.annotations.Nullable;
  * @hidden
  */
 @InternalApi
-public record LockDefinition(String location, LockSpec spec, @Nullable LockKeyExpression key, @Nullable Job job,
-		boolean enabled, OnContention onContention, @Nullable Fallback fallback, OnStoreFailure onStoreFailure,
-		@Nullable OnceFor onceFor) {
+public record LockDefinition(String location, LockSpec spec, @Nullable LockKeyExpression key,
+		@Nullable JobDefinition job, boolean enabled, OnContention onContention, @Nullable Fallback fallback,
+		OnStoreFailure onStoreFailure, @Nullable OnceFor onceFor) {
 
 	/**
 	 * Determine the locks that a call needs.

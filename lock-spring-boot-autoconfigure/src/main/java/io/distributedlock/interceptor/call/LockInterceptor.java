@@ -19,7 +19,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.job.Firing;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.once.Marks;
 import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -60,7 +60,7 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	private final @Nullable PublisherExecution publishers;
 
-	private final @Nullable Jobs jobs;
+	private final @Nullable JobRegistry jobs;
 
 	private final Marks marks;
 
@@ -88,7 +88,7 @@ public final class LockInterceptor implements MethodInterceptor {
 			SingletonSupplier<LockOperations> lockOperations,
 			Supplier<? extends @Nullable LockFailureHandler> failureHandler,
 			Supplier<List<LockFailureListener>> failureListeners, SubscriptionScope.@Nullable Finder scopes,
-			@Nullable Jobs jobs, Marks marks, boolean logContext) {
+			@Nullable JobRegistry jobs, Marks marks, boolean logContext) {
 		this.methods = methods;
 		this.lockOperations = lockOperations;
 		this.steps = new Steps(lockOperations);
@@ -107,7 +107,7 @@ public final class LockInterceptor implements MethodInterceptor {
 	 * @param jobs the jobs of the application context
 	 * @return its replacement, or the same result if it is no publisher
 	 */
-	public static @Nullable Object captureFirings(@Nullable Object result, Jobs jobs) {
+	public static @Nullable Object captureFirings(@Nullable Object result, JobRegistry jobs) {
 		return LockedResult.REACTOR_PRESENT ? ReactiveFirings.capture(result, jobs) : result;
 	}
 

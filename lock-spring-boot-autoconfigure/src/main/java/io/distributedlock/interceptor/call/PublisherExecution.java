@@ -10,8 +10,8 @@ import io.distributedlock.LockException;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.job.Firing;
+import io.distributedlock.job.JobRegistry;
 import io.distributedlock.job.JobRun;
-import io.distributedlock.job.Jobs;
 import io.distributedlock.once.Marks;
 import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInvocation;
@@ -41,7 +41,7 @@ import org.springframework.util.function.SingletonSupplier;
  * @param marks the marks of {@code onceFor}
  */
 record PublisherExecution(SingletonSupplier<LockOperations> lockOperations, FailureDispatcher failures,
-		SubscriptionScope.@Nullable Finder scopes, @Nullable Jobs jobs, Marks marks) {
+		SubscriptionScope.@Nullable Finder scopes, @Nullable JobRegistry jobs, Marks marks) {
 
 	Object run(MethodInvocation invocation, LockedCall call) {
 		ReactiveAdapter adapter = call.method().result().adapter();

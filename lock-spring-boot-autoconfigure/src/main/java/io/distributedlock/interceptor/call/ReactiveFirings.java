@@ -4,7 +4,7 @@ import java.util.function.UnaryOperator;
 
 import io.distributedlock.job.DueTime;
 import io.distributedlock.job.Firing;
-import io.distributedlock.job.Jobs;
+import io.distributedlock.job.JobRegistry;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -21,7 +21,7 @@ final class ReactiveFirings {
 	private ReactiveFirings() {
 	}
 
-	static @Nullable Object capture(@Nullable Object result, Jobs jobs) {
+	static @Nullable Object capture(@Nullable Object result, JobRegistry jobs) {
 		UnaryOperator<Context> remember = (context) -> context.put(Firing.class, of(context, jobs));
 		if (result instanceof Mono<?> mono) {
 			return mono.contextWrite(remember);
@@ -29,7 +29,7 @@ final class ReactiveFirings {
 		return (result instanceof Flux<?> flux) ? flux.contextWrite(remember) : result;
 	}
 
-	static Firing of(ContextView context, @Nullable Jobs jobs) {
+	static Firing of(ContextView context, @Nullable JobRegistry jobs) {
 		return context.<Firing>getOrEmpty(Firing.class).map(Firing::forCall).orElseGet(() -> Firing.current(jobs));
 	}
 

@@ -18,10 +18,10 @@ import io.distributedlock.store.JobRecordStore.Snapshot;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A job that is registered in {@link Jobs}, with a {@link KeyHistory} for each of its
- * keys. It reads the state of those keys for the endpoint and the gauges.
+ * A job that is registered in {@link JobRegistry}, with a {@link KeyHistory} for each of
+ * its keys. It reads the state of those keys for the endpoint and the gauges.
  */
-final class KnownJob {
+final class JobHistory {
 
 	/**
 	 * How many keys of one job are remembered, and read for one report.
@@ -30,7 +30,7 @@ final class KnownJob {
 
 	private final String name;
 
-	private final Job job;
+	private final JobDefinition job;
 
 	private final @Nullable KeyIndex index;
 
@@ -44,7 +44,7 @@ final class KnownJob {
 	 * @param name the name, or the whole key if that is constant
 	 * @param index the list of its keys in the store, or null if the key is constant
 	 */
-	KnownJob(String name, Job job, @Nullable KeyIndex index) {
+	JobHistory(String name, JobDefinition job, @Nullable KeyIndex index) {
 		this.name = name;
 		this.job = job;
 		this.index = index;
@@ -53,7 +53,7 @@ final class KnownJob {
 		}
 	}
 
-	Job job() {
+	JobDefinition job() {
 		return this.job;
 	}
 
@@ -90,7 +90,7 @@ final class KnownJob {
 	 * @return waits for the replies, and gives the reports ordered by key. The threads of
 	 * the store must not make them, because that asks the scheduler
 	 */
-	Supplier<List<Report>> read(Function<String, JobStore> stores, TaskRegistry tasks) {
+	Supplier<List<Report>> read(Function<String, JobRequests> stores, TaskRegistry tasks) {
 		Map<String, KeyHistory> own = histories().stream()
 			.collect(Collectors.toMap(KeyHistory::key, Function.identity()));
 		CompletableFuture<Set<String>> listed = (this.index != null) ? this.index.read()
@@ -105,8 +105,8 @@ final class KnownJob {
 		});
 		return () -> {
 			List<Report> reports = new ArrayList<>();
-			Jobs.await(replies).forEach((key, reply) -> {
-				Snapshot snapshot = Jobs.await(reply);
+			JobRegistry.await(replies).forEach((key, reply) -> {
+				Snapshot snapshot = JobRegistry.await(reply);
 				KeyHistory history = own.get(key);
 				if (history != null && snapshot.text().isEmpty() && this.index != null
 						&& history.isAbandoned(snapshot.time())) {

@@ -45,17 +45,18 @@ import org.springframework.scheduling.config.TaskSchedulerRouter;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Registers the {@link Job jobs} of an application context, creates a {@link JobRun} for
- * each of their calls, and reads their state for the endpoint and the gauges. The advisor
- * needs this bean, so it must not be advised itself.
+ * Registers the {@link JobDefinition jobs} of an application context, creates a
+ * {@link JobRun} for each of their calls, and reads their state for the endpoint and the
+ * gauges. The advisor needs this bean, so it must not be advised itself.
  *
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-public final class Jobs implements AopInfrastructureBean, DisposableBean {
+public final class JobRegistry implements AopInfrastructureBean, DisposableBean {
 
-	private static final Log logger = LogFactory.getLog(Jobs.class);
+	// Applications may have set the level of this logger
+	private static final Log logger = LogFactory.getLog("io.distributedlock.job.Jobs");
 
 	private static final int MAX_WARNINGS = 1000;
 
@@ -69,7 +70,7 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 
 	private final TaskRegistry tasks = new TaskRegistry();
 
-	private final Map<String, KnownJob> byName = new ConcurrentSkipListMap<>();
+	private final Map<String, JobHistory> byName = new ConcurrentSkipListMap<>();
 
 	private final List<Consumer<String>> nameListeners = new CopyOnWriteArrayList<>();
 
@@ -95,7 +96,7 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 	 * the store
 	 * @param nanoTime the monotonic clock
 	 */
-	public Jobs(Supplier<? extends LockOperations> operations, Supplier<Duration> timeout,
+	public JobRegistry(Supplier<? extends LockOperations> operations, Supplier<Duration> timeout,
 			Supplier<Duration> gracePeriod, LongSupplier nanoTime) {
 		this.operations = SingletonSupplier.<LockOperations>of(operations::get)::obtain;
 		this.timeout = SingletonSupplier.of(timeout)::obtain;
@@ -144,9 +145,9 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 	 * @param spec its lock
 	 * @param keyed whether each call has its own key
 	 */
-	public void add(Job job, Class<?> beanClass, LockSpec spec, boolean keyed) {
+	public void add(JobDefinition job, Class<?> beanClass, LockSpec spec, boolean keyed) {
 		// A record belongs to one exclusive lock
-		KnownJob known = (spec.permits() == 1) ? register(keyed ? spec.name() : spec.key(), job, keyed) : null;
+		JobHistory known = (spec.permits() == 1) ? register(keyed ? spec.name() : spec.key(), job, keyed) : null;
 		this.tasks.add(job, beanClass, (task) -> {
 			this.clockChanges.check(task, spec.name());
 			if (known != null && !keyed) {
@@ -155,10 +156,10 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 		});
 	}
 
-	private KnownJob register(String name, Job job, boolean keyed) {
-		KnownJob added = new KnownJob(name, job,
+	private JobHistory register(String name, JobDefinition job, boolean keyed) {
+		JobHistory added = new JobHistory(name, job,
 				keyed ? new KeyIndex(() -> Objects.requireNonNull(store(KeyIndex.keyOf(name)))) : null);
-		KnownJob first = this.byName.putIfAbsent(name, added);
+		JobHistory first = this.byName.putIfAbsent(name, added);
 		if (first == null) {
 			this.nameListeners.forEach((listener) -> listener.accept(name));
 			return added;
@@ -198,13 +199,13 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 	 * @param single whether this is the only job lock of the call
 	 * @return the attempt, or null if the job can have no record
 	 */
-	public @Nullable JobRun begin(Job job, LockSpec spec, Firing firing, OnStoreFailure onStoreFailure,
+	public @Nullable JobRun begin(JobDefinition job, LockSpec spec, Firing firing, OnStoreFailure onStoreFailure,
 			boolean single) {
 		PlannedTask task = firing.source();
 		if (task != null) {
 			this.clockChanges.check(task, spec.name());
 		}
-		JobStore store = (single && spec.permits() == 1) ? store(spec.key()) : null;
+		JobRequests store = (single && spec.permits() == 1) ? store(spec.key()) : null;
 		if (store == null) {
 			firing.attempts().markIncomplete();
 			return null;
@@ -226,7 +227,7 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 	 * Try a run again that has not begun, if it has a due time. That executes its whole
 	 * task again, so the task must have no other code, or the job must allow it.
 	 */
-	void retry(JobRun run, Job job) {
+	void retry(JobRun run, JobDefinition job) {
 		Firing firing = run.firing();
 		PlannedTask task = firing.source();
 		Duration grace = this.gracePeriod.get();
@@ -290,10 +291,10 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 	 * @throws LockStoreException if the store fails
 	 */
 	public List<JobSummary> summaries() {
-		return read(KnownJob::summary);
+		return read(JobHistory::summary);
 	}
 
-	private <T> List<T> read(BiFunction<KnownJob, List<Report>, T> view) {
+	private <T> List<T> read(BiFunction<JobHistory, List<Report>, T> view) {
 		List<Supplier<T>> replies = new ArrayList<>();
 		this.byName.forEach((name, job) -> {
 			if (store(name) != null) {
@@ -345,16 +346,16 @@ public final class Jobs implements AopInfrastructureBean, DisposableBean {
 		}
 	}
 
-	private @Nullable JobStore store(String key) {
+	private @Nullable JobRequests store(String key) {
 		// A mocked template has no store
 		LockStore locks = (this.operations.get() instanceof LockTemplate template) ? template.store() : null;
 		JobRecordStore records = (locks != null) ? locks.jobRecords() : null;
 		return (locks != null && records != null)
-				? new JobStore(locks, records, key, this.timeout.get(), template()::isRunning) : null;
+				? new JobRequests(locks, records, key, this.timeout.get(), template()::isRunning) : null;
 	}
 
-	@Nullable KnownJob known(LockSpec spec) {
-		KnownJob constant = this.byName.get(spec.key());
+	@Nullable JobHistory known(LockSpec spec) {
+		JobHistory constant = this.byName.get(spec.key());
 		return (constant != null) ? constant : this.byName.get(spec.name());
 	}
 

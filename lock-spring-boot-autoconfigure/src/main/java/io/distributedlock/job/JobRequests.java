@@ -32,7 +32,7 @@ import io.distributedlock.store.LockStore;
  * @param timeout how long to wait for one reply
  * @param running tells whether the locks of this instance are running
  */
-record JobStore(LockStore locks, JobRecordStore records, String key, Duration timeout, BooleanSupplier running) {
+record JobRequests(LockStore locks, JobRecordStore records, String key, Duration timeout, BooleanSupplier running) {
 
 	private static final Executor AFTER_PAUSE = LockTimer.SHARED.after(TimeUnit.MILLISECONDS.toNanos(50));
 

@@ -35,7 +35,7 @@ import org.springframework.util.StringUtils;
  * @hidden
  */
 @InternalApi
-public final class Job {
+public final class JobDefinition {
 
 	private static final long LONGEST_CRON_HOLD = Duration.ofMinutes(1).toMillis();
 
@@ -68,7 +68,7 @@ public final class Job {
 	 * @param maxTtl the longest time for which the store keeps a lock, or null for no
 	 * limit
 	 */
-	public Job(Method method, UnaryOperator<String> resolver, @Nullable Duration maxTtl) {
+	public JobDefinition(Method method, UnaryOperator<String> resolver, @Nullable Duration maxTtl) {
 		this.method = ClassUtils.getQualifiedMethodName(method);
 		this.maxTtl = maxTtl;
 		this.annotated = isScheduled(method);
