@@ -1,6 +1,16 @@
 /**
  * Finds the calls with which a bean bypasses its own proxy, and so its locks. It runs
- * once, at the start, and only warns.
+ * once, at the start, and only warns. It reads the byte code, and so has limits:
+ * <ul>
+ * <li>It gives a false warning if the caller computes or loads the key that it passes. It
+ * also gives one if a method that is not private relies on its callers to hold the lock.
+ * <li>It misses calls by reflection, calls on a field that holds {@code this}, and calls
+ * from other classes to which the bean has given {@code this}.
+ * <li>It does not compare keys if the caller has taken its lock with
+ * {@code LockOperations}.
+ * <li>It does not run in a native image. For a lazy bean, it checks only the declared
+ * type.
+ * </ul>
  * <p>
  * {@code SelfCalls} writes the warnings. {@code CallSearch} follows the calls of one bean
  * from method to method. {@code ClassFiles} reads the {@code Code} of a method, and a
