@@ -18,12 +18,14 @@ final class ClusterPace {
 	private static final int NODES_PER_FAST_ROUND = 2;
 
 	/**
-	 * Twice the default {@code cluster-node-timeout}.
+	 * How many rounds polling stays fast after a new problem: twice the default
+	 * {@code cluster-node-timeout}.
 	 */
 	private static final int FAST_ROUNDS = 120;
 
 	/**
-	 * Bridges the time between two attempts to reconnect.
+	 * How many rounds polling goes on after the last sign of trouble. They bridge the
+	 * time between two attempts to reconnect.
 	 */
 	private static final int ROUNDS_AFTER_TROUBLE = 8;
 

@@ -96,8 +96,9 @@ final class ClusterSlots {
 	}
 
 	/**
-	 * Return how long to wait for all slots. The replies of some are useful only while
-	 * their leases last.
+	 * Return how long to wait for all slots: a sixth of the shortest time to live. A
+	 * longer wait for one slot could make the replies of the others useless, as their
+	 * leases run out.
 	 */
 	private static long patience(List<LeaseRequest> requests) {
 		long shortest = requests.stream().mapToLong((request) -> request.ttl().toNanos()).min().orElse(0);

@@ -169,8 +169,8 @@ final class CommandBatcher {
 			this.lastEnd = this.nanoTime.getAsLong();
 		}
 		this.queue.callStarted(commands.size());
-		// Before the connection is chosen, so that no call is missed when it is
-		// replaced
+		// Register the call before the connection is chosen, so that abandonCalls cannot
+		// miss it when the connection is replaced
 		this.underWay.add(call);
 		try {
 			run(this.connection.get(), script(commands), keys(commands), arguments(commands))
@@ -220,7 +220,8 @@ final class CommandBatcher {
 		byte[][] keys = new byte[each * commands.size()][];
 		for (int i = 0; i < commands.size(); i++) {
 			byte[][] own = commands.get(i).keys();
-			// An exclusive owner has no set of holders. The script knows it by this key
+			// An exclusive owner has no set of holders, so its fourth key repeats the
+			// lock. That tells the script that the owner is exclusive.
 			keys[each * i + each - 1] = own[0];
 			System.arraycopy(own, 0, keys, each * i, own.length);
 		}
@@ -244,8 +245,8 @@ final class CommandBatcher {
 		}
 		this.lastEnd = this.nanoTime.getAsLong();
 		List<LockCommand> commands = call.commands;
-		// Waiting commands would be late: after a reconnection their callers may
-		// have given up
+		// If Redis is unavailable, also fail the commands that are not sent yet. After a
+		// reconnection, their callers may have given up.
 		List<LockCommand> unsent = (failure instanceof LockStoreUnavailableException) ? this.queue.takeAll()
 				: List.of();
 		this.queue.callEnded(commands.size(), replies != null);

@@ -24,36 +24,40 @@ import io.netty.util.internal.ThreadExecutorMap;
 final class CommandQueue {
 
 	/**
-	 * More commands without a reply would only wait in Redis, ahead of the renewals.
+	 * The limit of commands without a reply. More of them would only wait in Redis, ahead
+	 * of the renewals.
 	 */
 	static final int MAX_UNDER_WAY = 4096;
 
 	static final int MAX_WAITING = 200_000;
 
 	/**
-	 * Small calls let Redis, the network and the callers work at the same time. With one
-	 * big call, they would take turns.
+	 * The usual limit of commands in a call. Small calls let Redis, the network and the
+	 * callers work at the same time. With one big call, they would take turns.
 	 */
 	private static final int SMALL_CALL = 16;
 
 	/**
-	 * For a backlog. Keeps a script short enough not to delay the commands of others.
+	 * The limit of commands in a call while there is a backlog. It keeps a script short
+	 * enough not to delay the commands of other clients.
 	 */
 	private static final int BIG_CALL = 256;
 
 	/**
-	 * The same for calls with shared locks, whose commands take longer.
+	 * The limit instead of {@link #BIG_CALL} for calls with shared locks, whose commands
+	 * take longer.
 	 */
 	private static final int BIG_SHARED_CALL = 64;
 
 	/**
-	 * Fewer commands are not worth the cost of a call between two replies.
+	 * The fewest commands for which {@link #sendEarly} makes a call between two replies.
+	 * Fewer are not worth its cost.
 	 */
 	private static final int EARLY_CALL = 12;
 
 	/**
-	 * So many calls keep Redis busy. Under heavier load they grow instead, which is
-	 * cheaper.
+	 * About how many early calls may be under way. So many keep Redis busy, and under
+	 * heavier load the calls grow instead, which is cheaper.
 	 */
 	private static final int EARLY_CALLS_UNDER_WAY = 8;
 
@@ -113,8 +117,8 @@ final class CommandQueue {
 	 * there is one.
 	 */
 	void callEnded(int commands, boolean replied) {
-		// Lettuce does not tell the thread of a connection, which changes when it
-		// reconnects
+		// Take the I/O thread from each reply. Lettuce does not reveal the thread of a
+		// connection, which changes when it reconnects.
 		if (replied && ThreadExecutorMap.currentExecutor() instanceof EventLoop ioThread) {
 			this.sender = ioThread;
 		}
@@ -160,7 +164,8 @@ final class CommandQueue {
 		try {
 			List<LockCommand> commands = take((this.waitingCount.get() > 4 * SMALL_CALL) ? BIG_CALL : SMALL_CALL,
 					BIG_SHARED_CALL);
-			// They may have been sent or failed since the call was planned
+			// The list is empty if the commands have been sent or failed since the call
+			// was planned
 			if (!commands.isEmpty()) {
 				this.call.accept(commands);
 			}

@@ -28,12 +28,13 @@ final class HintCheck {
 	private static final Log logger = LogFactory.getLog(HintCheck.class);
 
 	/**
-	 * Waiters ask again once a second.
+	 * Only every tenth recheck causes a check. Waiters recheck their locks once a second.
 	 */
 	private static final int RECHECKS_PER_CHECK = 10;
 
 	/**
-	 * Behind a proxy with several shards, the count may be 0 for good.
+	 * The longest pause between two attempts to subscribe again. It is long, because a
+	 * proxy with several shards may never count a subscriber.
 	 */
 	private static final Duration MAX_PAUSE = Duration.ofMinutes(5);
 
@@ -89,7 +90,8 @@ final class HintCheck {
 		long now = this.nanoTime.getAsLong();
 		if (this.hints.isActive() && now - this.checkedAt >= interval.toNanos()) {
 			this.checkedAt = now;
-			// The ping follows the SUBSCRIBE of a connection that has just come back
+			// Ping before publishing. On a connection that has just come back, the ping
+			// follows the SUBSCRIBE, so the script counts that subscription.
 			this.hints.ping().thenCompose((ignored) -> this.heard.get()).thenAccept(this::checked);
 		}
 	}

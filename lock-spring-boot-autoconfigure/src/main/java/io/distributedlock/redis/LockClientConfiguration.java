@@ -57,7 +57,8 @@ final class LockClientConfiguration {
 		ClientOptions options = client.getClientOptions().orElseGet(() -> ClientOptions.builder().build());
 		ClientOptions.Builder builder = cluster ? clusterOptions(options) : options.mutate();
 		try {
-			// Lettuce never completes a command that a filter has dropped
+			// Reset the application's replay filter, because Lettuce never completes a
+			// command that a filter has dropped
 			builder.replayFilter(ClientOptions.DEFAULT_REPLAY_FILTER);
 		}
 		catch (NoSuchFieldError ex) {
@@ -88,8 +89,9 @@ final class LockClientConfiguration {
 				.enablePeriodicRefresh(refresh.isPeriodicRefreshEnabled())
 				.refreshPeriod(refresh.getRefreshPeriod())
 				.enableAllAdaptiveRefreshTriggers()
-				// A node that stays down would cause a connection to every node each
-				// second. LockClusterClient polls instead
+				// Failed attempts to reconnect do not refresh the topology, or a node
+				// that stays down would cause a connection to every node each second.
+				// LockClusterClient polls instead.
 				.refreshTriggersReconnectAttempts(Integer.MAX_VALUE)
 				.adaptiveRefreshTriggersTimeout((age.compareTo(BackOff.LIMIT) < 0) ? age : BackOff.LIMIT)
 				.build());

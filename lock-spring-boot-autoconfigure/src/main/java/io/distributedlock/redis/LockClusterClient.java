@@ -146,7 +146,8 @@ final class LockClusterClient extends RedisClusterClient {
 			poll(cluster, nodes.get(this.next));
 		}
 		if (++this.roundsWithoutView >= ROUNDS_BEFORE_REFRESH && this.refresh.isDone()) {
-			// All nodes may have new addresses, to which only the configured ones lead
+			// No poll has brought a usable view, so let Lettuce refresh the topology. All
+			// nodes may have new addresses, to which only the configured ones lead.
 			this.roundsWithoutView = 0;
 			this.refresh = CompletableFuture.completedFuture(this)
 				.thenCompose(LockClusterClient::refreshPartitionsAsync);
@@ -165,7 +166,8 @@ final class LockClusterClient extends RedisClusterClient {
 
 	private void received(Partitions view, RedisURI source) {
 		Partitions known = getPartitions();
-		// A node that has moved may not know its own address
+		// Use the address at which the node was reached, because a node that has moved
+		// may not know its own
 		view.stream().filter((node) -> node.is(NodeFlag.MYSELF)).forEach((node) -> node.setUri(source));
 		List<RedisClusterNode> after = view.stream()
 			.filter((node) -> node.getUri() != null && !node.is(NodeFlag.NOADDR) && !node.is(NodeFlag.HANDSHAKE))

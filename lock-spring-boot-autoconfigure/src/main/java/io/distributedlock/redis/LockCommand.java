@@ -49,7 +49,8 @@ final class LockCommand {
 	 */
 	LockCommand(Action action, RedisKeys keys, LeaseRequest request) {
 		this.action = action;
-		// Only the script for shared locks renews, also the exclusive leases of a batch
+		// A renewal always counts as shared, even for an exclusive lease, because only
+		// the script for shared locks can renew
 		this.shared = request.permits() != 1 || action == Action.RENEW;
 		this.keys = this.shared ? keys.shared(request.key()) : keys.all(request.key());
 		this.owner = bytes(request.owner());

@@ -111,7 +111,8 @@ final class LockConnection<T> {
 	void replace(Throwable reason) {
 		ConnectAttempt attempt = this.latest;
 		CompletionStage<Void> ended = attempt.ended;
-		// Not before the attempt has ended, so that its connection is closed
+		// Replace the connection only after the attempt has ended, so that the connection
+		// that it makes is closed
 		ended.whenComplete((ignored, failed) -> replace(attempt, reason));
 	}
 

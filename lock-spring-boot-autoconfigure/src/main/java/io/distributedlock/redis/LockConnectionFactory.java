@@ -151,7 +151,9 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	void whenPrimaryChanged(Runnable action) {
 		Optional.ofNullable(this.primary).ifPresent((watch) -> watch.whenChanged(action));
 		on(ReconnectFailedEvent.class, (event) -> {
-			// Lettuce would try that address for good, but the replica may know a new one
+			// If the primary was looked up, a failed reconnection starts a new lookup.
+			// Lettuce would try the old address forever, but the replica may know a new
+			// one.
 			if (lookedUpPrimary() != null) {
 				action.run();
 			}
@@ -249,10 +251,11 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	}
 
 	/**
-	 * Connect to a Cluster. A connection to a node is made when the first command needs
-	 * it, and that command must wait for it. Since version 7.7, Lettuce refuses the
-	 * command, unless the client accepted commands without a connection when it connected
-	 * to the Cluster. The connections to nodes follow the options at their own start.
+	 * Connect to a Cluster, with options that accept commands without a connection. A
+	 * connection to a node is made when the first command needs it, and that command must
+	 * wait for it. Since version 7.7, Lettuce refuses the command unless the client had
+	 * these options when it connected to the Cluster. The usual options are restored
+	 * afterwards, and apply to the connections to nodes, which are made later.
 	 */
 	private RedisServers connect(LockClusterClient client) {
 		ClusterClientOptions options = (ClusterClientOptions) client.getOptions();

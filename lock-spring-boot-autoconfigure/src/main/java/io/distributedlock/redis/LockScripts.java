@@ -18,7 +18,8 @@ import io.distributedlock.redis.internal.LuaScript;
 record LockScripts(LuaScript run, LuaScript runShared, LuaScript keep, LuaScript forceRelease, Duration turn) {
 
 	/**
-	 * A living waiter needs a hundredth of that.
+	 * How long a lock is kept for the waiter whose turn it is. A living waiter needs
+	 * about a hundredth of this time.
 	 */
 	private static final Duration TURN = Duration.ofMillis(200);
 
@@ -43,7 +44,7 @@ record LockScripts(LuaScript run, LuaScript runShared, LuaScript keep, LuaScript
 	}
 
 	static LockScripts of(String channels, Duration fenceTtl, int tokens, Duration turn) {
-		// Not by %d, which writes the digits of the default locale
+		// Format the numbers with %s, because %d writes the digits of the default locale
 		String constants = "local channels, fence_ttl, tokens = %s, '%s', %s\n".formatted(LuaScript.quote(channels),
 				fenceTtl.toMillis(), tokens) + "local turn = %s\n".formatted(turn.toMillis());
 		return new LockScripts(LuaScript.withConstants(constants, "run.lua"),

@@ -82,8 +82,8 @@ final class MovingSlot {
 	/**
 	 * Renew, keep or release the lease of one of several holders. The lock itself is
 	 * renewed, too, so that it does not end before a lease. Only a script with all keys
-	 * can put another holder into it, so the one that it names is released when the slot
-	 * has moved.
+	 * can put another holder into it, so the holder that it names can release or keep its
+	 * lease only when the slot has moved.
 	 * @return 1 if the owner held the lock, otherwise 0
 	 */
 	private CompletionStage<Object> changeShared(RedisClusterAsyncCommands<byte[], byte[]> commands,
@@ -98,7 +98,8 @@ final class MovingSlot {
 					: holders(commands, command, command.argument());
 			byte[] ttl = (command.action() == Action.RELEASE) ? ZERO : command.ttl();
 			return held.thenCompose((result) -> renew(commands, command.lock(), named, ttl).thenApply((isSame) -> {
-				// If the lock names another holder now, that may be the owner
+				// Fail if the lock names another holder now, because that may be the
+				// owner. The named holder can only renew until the slot has moved.
 				if (!isSame || (isNamed && command.action() != Action.RENEW)) {
 					throw new LockStoreUnavailableException("The slot of the lock is still moving", null);
 				}

@@ -46,7 +46,8 @@ final class PrimaryLookup {
 			server = connector.apply(null);
 		}
 		catch (RuntimeException ex) {
-			// The application goes on writing when its replica is down
+			// If the configured replica is down, ask the last known primary, to which the
+			// application goes on writing
 			asked = this.primary;
 			if (asked == null) {
 				throw ex;

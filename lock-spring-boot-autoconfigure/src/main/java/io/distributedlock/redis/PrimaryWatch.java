@@ -52,8 +52,9 @@ final class PrimaryWatch {
 	private final Future<?> polling;
 
 	/**
-	 * One for all servers that need a new connection. After an outage of the network they
-	 * then reply in the same round, so that none seems to lag behind the others.
+	 * One back-off for all servers that need a new connection. After an outage of the
+	 * network they then reply in the same round, so that none seems to lag behind the
+	 * others.
 	 */
 	private final BackOff backOff = new BackOff(BackOff.LIMIT);
 

@@ -21,12 +21,14 @@ final class RecentReleases {
 	static final int MAX_SIZE = 65_536;
 
 	/**
-	 * Counted back from the latest release. An instance follows a promotion within 2 s.
+	 * How long releases are remembered, counted back from the latest one. It covers the 2
+	 * s within which an instance follows a promotion.
 	 */
 	static final long MAX_AGE = Duration.ofSeconds(3).toNanos();
 
 	/**
-	 * Lets the other instances leave the old primary before the locks become free.
+	 * The delay before the releases are repeated. It lets the other instances leave the
+	 * old primary before the locks become free.
 	 */
 	static final long DELAY = Duration.ofMillis(400).toNanos();
 

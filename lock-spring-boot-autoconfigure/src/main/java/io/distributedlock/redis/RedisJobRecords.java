@@ -37,7 +37,8 @@ final class RedisJobRecords implements JobRecordStore {
 		CompletionStage<Boolean> written = this.session.get()
 			.run(JobScripts.WRITE, ScriptOutputType.INTEGER, (Long reply) -> reply == 1, this.keys.job(key),
 					JobScripts.arguments(owner, version, text, ttl));
-		// A replica that confirms a later write of the lock has the record, too
+		// Wait for the replicas by confirming the lock. That writes the lock after the
+		// record, so a replica that confirms it has the record, too.
 		return written.thenCompose((held) -> (held && guard != null) ? guard
 			.confirm(new LockCommand(Action.TRY, this.keys, new LeaseRequest(key, owner, Duration.ofMillis(1))))
 			.thenApply((confirmed) -> true) : written);

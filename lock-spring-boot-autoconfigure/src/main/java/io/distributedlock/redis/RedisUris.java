@@ -25,7 +25,8 @@ final class RedisUris {
 	private final LettuceClientConfiguration client;
 
 	/**
-	 * Created once, as the application's factory may call a vault or start a thread.
+	 * The provider of the credentials. It is created only once, because the application's
+	 * factory may call a vault or start a thread.
 	 */
 	private final SingletonSupplier<Optional<RedisCredentialsProvider>> credentials;
 

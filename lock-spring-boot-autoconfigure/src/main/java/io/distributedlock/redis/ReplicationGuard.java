@@ -89,8 +89,9 @@ final class ReplicationGuard {
 	}
 
 	/**
-	 * Note that a connection was lost. If that for acquisitions comes back to another
-	 * server behind the same address, this one stays on a server that lacks new locks.
+	 * Note that a connection was lost, so that the guard reconnects when it next misses a
+	 * lock. If the connection for acquisitions comes back to another server behind the
+	 * same address, that of the guard stays on a server that lacks new locks.
 	 */
 	void suspectSwitch() {
 		this.mayBeLeftBehind.set(true);

@@ -30,7 +30,8 @@ import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 final class Sentinels implements PrimarySource {
 
 	/**
-	 * Longer than Sentinels need to tell each other of a failover.
+	 * A Sentinel that has been silent for this time is ignored. It is longer than
+	 * Sentinels need to tell each other of a failover.
 	 */
 	private static final Duration MAX_LAG = Duration.ofSeconds(3);
 
@@ -52,8 +53,8 @@ final class Sentinels implements PrimarySource {
 	public CompletionStage<Report> poll(RedisURI server, RedisAsyncCommands<String, String> commands) {
 		String name = Objects.requireNonNull(this.configuration.getMaster(), "The Sentinel master has no name")
 			.getName();
-		// The epoch first: a failover in between must not give the old address a new
-		// epoch
+		// Read the epoch before the address, so that a failover in between cannot give
+		// the old address a new epoch
 		CompletionStage<Long> epoch = commands
 			.dispatch(CommandType.SENTINEL, new MapOutput<>(StringCodec.UTF8),
 					new CommandArgs<>(StringCodec.UTF8).add("MASTER").addValue(name))

@@ -28,7 +28,8 @@ final class ServerChecks {
 	private static final LuaScript BATCH = LuaScript.load("try-batch.lua");
 
 	/**
-	 * With two equal shards, all of them are on one once in two billion checks.
+	 * How many keys the check of batches writes. With two equal shards, all of them land
+	 * on the same one only once in two billion checks.
 	 */
 	private static final int BATCH_KEYS = 32;
 
@@ -125,7 +126,8 @@ final class ServerChecks {
 	}
 
 	/**
-	 * Return the name of a counter key, so that no list of locks shows it.
+	 * Return a random key for a check. It has the form of a counter key, so that no list
+	 * of locks shows it.
 	 */
 	private byte[] unusedKey() {
 		return this.keys.counter("distributed-lock-start:" + Long.toHexString(ThreadLocalRandom.current().nextLong()));

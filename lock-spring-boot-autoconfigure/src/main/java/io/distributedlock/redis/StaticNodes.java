@@ -27,8 +27,8 @@ final class StaticNodes implements PrimarySource {
 	private static final Duration MAX_LAG = Duration.ofMillis(600);
 
 	/**
-	 * The same for a rival, which does not have the locks: a hiccup must not send an
-	 * instance there.
+	 * How long the primary must be silent before a {@link #isRival rival} replaces it. A
+	 * rival does not have the locks, so a short silence must not send an instance there.
 	 */
 	private static final Duration MAX_LAG_BEHIND_RIVAL = Duration.ofSeconds(10);
 
@@ -65,7 +65,8 @@ final class StaticNodes implements PrimarySource {
 	@Override
 	public @Nullable RedisURI choose(@Nullable RedisURI current, List<Report> reports) {
 		remember(reports);
-		// The last report of a dead node must not make it a candidate
+		// Leave out the other nodes that have gone silent, so that the last report of a
+		// dead node does not make it a candidate
 		List<Report> primaries = reports.stream()
 			.filter(Report::primary)
 			.filter((report) -> report.node().equals(current) || !report.lags(reports, MAX_LAG))

@@ -50,7 +50,8 @@ final class TurnChecks {
 				this.release.accept(check);
 			}
 			else {
-				// It was kept for another waiter meanwhile
+				// The lock was kept for another waiter meanwhile, so check at the end of
+				// that turn
 				checkAt(check, this.ends.getOrDefault(check, time));
 			}
 		}, time - System.nanoTime());

@@ -63,9 +63,10 @@ public final class Connections {
 		}
 		catch (RuntimeException ex) {
 			logger.debug("A connection was closed only in part", ex);
-			// Lettuce throws if it connects to a node of a Cluster at that moment. Its
-			// client closes the remaining nodes at shutdown, but would wait for good for
-			// this connection's future, which a second call returns
+			// Lettuce throws if it is connecting to a node of a Cluster at that moment.
+			// At shutdown, its client closes the remaining nodes, but would wait forever
+			// for the future of this connection. So complete that future, which a second
+			// call returns.
 			CompletableFuture<Void> unfinished = connection.closeAsync();
 			unfinished.complete(null);
 			return unfinished;

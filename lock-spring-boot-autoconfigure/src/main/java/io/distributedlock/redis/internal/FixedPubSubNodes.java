@@ -40,7 +40,7 @@ public final class FixedPubSubNodes implements PubSubNodes {
 
 	@Override
 	public void onChange(Runnable action) {
-		// They never change
+		// The nodes never change, so the action never runs
 	}
 
 	@Override

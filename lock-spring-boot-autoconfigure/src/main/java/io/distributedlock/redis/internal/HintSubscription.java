@@ -49,8 +49,8 @@ public final class HintSubscription {
 	public static final String REVOKED = "revoked ";
 
 	/**
-	 * The round trips of a subscription, with its handshake. After the time for them, the
-	 * nodes that are subscribed are enough.
+	 * How many round trips a subscription may take, including its handshake. After the
+	 * time for them, the subscription opens with the nodes that have replied.
 	 */
 	private static final int ROUND_TRIPS = 5;
 
@@ -270,14 +270,16 @@ public final class HintSubscription {
 		if (!RedisErrors.isForbidden(cause)) {
 			logger.debug("Could not subscribe to '%s' on %s, trying again later".formatted(this.channel, this.server),
 					cause);
-			// Some proxies refuse a command by closing the connection
+			// Warn if subscribing keeps failing although scripts run, because some
+			// proxies refuse a command by closing the connection
 			if (published && this.failures.incrementAndGet() == FAILURES_BEFORE_WARNING) {
 				warnOfPolling(cause, "If a proxy does not support SUBSCRIBE, connect without it.");
 			}
 			this.state.compareAndSet(State.OPENING, State.IDLE);
 		}
 		else if (this.state.compareAndSet(State.OPENING, State.FORBIDDEN)) {
-			// The instance's name changes with each start, and scripts publish to others
+			// Advise the pattern of all channels, because the name of this one changes
+			// with each start, and scripts publish to those of other instances
 			String allChannels = this.channel.replaceFirst("^(.*(?:grants|hints):).*", "$1*");
 			warnOfPolling(cause, "Allow the Redis user to SUBSCRIBE and PUBLISH on '%s'.".formatted(allChannels));
 		}
@@ -311,7 +313,7 @@ public final class HintSubscription {
 		if (this.subscribed.contains(connection)) {
 			return CompletableFuture.completedStage(null);
 		}
-		// Once only, if an earlier attempt has failed
+		// Remove the listener first, so that it is not added twice after a failed attempt
 		connection.removeListener(this.messages);
 		connection.addListener(this.messages);
 		return connection.async()

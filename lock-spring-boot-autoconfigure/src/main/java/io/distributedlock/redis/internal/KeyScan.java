@@ -108,7 +108,8 @@ public final class KeyScan {
 			.exceptionallyCompose((failure) -> CompletableFuture.failedStage(RedisErrors.translate(failure)))
 			.thenCompose((step) -> {
 				step.getKeys().forEach((lock) -> add(lock, node));
-				// Ids are hexadecimal, so this one sorts after that of the node
+				// When a node is finished, go on with the next one. All ids have the same
+				// length, so this id with an added "0" sorts between the two.
 				return step.isFinished() ? step(node + "0", ScanCursor.INITIAL)
 						: step(node, ScanCursor.of(step.getCursor()));
 			});

@@ -39,7 +39,8 @@ public final class LettuceThreads {
 	 * @return the executor, or null if this is none of these threads
 	 */
 	public static @Nullable EventExecutor current() {
-		// Ordinary callers must not meet at the monitor
+		// Rule out the threads that are not Netty's first, so that ordinary callers do
+		// not contend for the monitor
 		if (!(Thread.currentThread() instanceof FastThreadLocalThread)) {
 			return null;
 		}

@@ -144,8 +144,8 @@ public final class LockClientResources {
 
 		@Override
 		public void afterChannelInitialized(Channel channel) {
-			// Before the application's handlers are added: those that it puts in front,
-			// for TLS or a tunnel, must be nearer to the socket
+			// Add these handlers before the application adds its own. Those that it puts
+			// in front, for TLS or a tunnel, must be nearer to the socket.
 			new SilenceHandler(this.limits).addTo(channel.pipeline());
 			NoReplayHandler.addTo(channel.pipeline());
 			this.application.afterChannelInitialized(channel);

@@ -171,7 +171,8 @@ public final class LuaScript {
 	 */
 	public static <T, R> CompletionStage<R> resultOf(CompletionStage<T> byDigest, Supplier<CompletionStage<T>> bySource,
 			Function<T, R> reader) {
-		// One stage instead of one for each step, as every lock command passes here
+		// Complete one future by hand instead of chaining a stage for each step, because
+		// every lock command passes here
 		CompletableFuture<R> result = new CompletableFuture<>();
 		byDigest.whenComplete((value, failure) -> {
 			if (failure != null && Futures.unwrap(failure) instanceof RedisNoScriptException) {

@@ -37,7 +37,8 @@ final class NoReplayHandler extends ChannelInboundHandlerAdapter {
 	@Override
 	public void channelInactive(ChannelHandlerContext context) {
 		Collection<RedisCommand<?, ?, ?>> pending = this.commands.drainQueue();
-		// First, so that Lettuce knows of the loss when a caller reacts to its failure
+		// Pass the event on before failing the commands, so that Lettuce knows of the
+		// loss when a caller reacts to its failure
 		context.fireChannelInactive();
 		RedisException failure = new RedisException("Connection disconnected");
 		pending.forEach((command) -> command.completeExceptionally(failure));

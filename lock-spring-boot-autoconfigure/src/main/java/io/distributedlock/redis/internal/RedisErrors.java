@@ -36,8 +36,8 @@ public final class RedisErrors {
 	private static final Pattern WORD = Pattern.compile("\\b[A-Z]{3,}\\b");
 
 	/**
-	 * The codes of errors that pass, whatever their text says. That of {@code OOM} and
-	 * {@code MISCONF} sounds like a refusal.
+	 * The codes of temporary errors. The code decides, because the texts of {@code OOM}
+	 * and {@code MISCONF} sound like refusals.
 	 */
 	private static final Set<String> TEMPORARY = Set.of("LOADING", "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN",
 			"MOVED", "ASK", "BUSY", "OOM", "NOREPLICAS", "MISCONF");
@@ -149,7 +149,8 @@ public final class RedisErrors {
 		if (failure instanceof LockStoreException translated) {
 			return translated;
 		}
-		// The nodes of a Cluster that were asked in vain are suppressed exceptions
+		// Search the suppressed exceptions, too, which hold the failures of the single
+		// nodes of a Cluster
 		return Stream.concat(Stream.of(failure), Arrays.stream(failure.getSuppressed()))
 			.map(NestedExceptionUtils::getMostSpecificCause)
 			.filter(RedisErrors::isRefusal)

@@ -220,7 +220,8 @@ public final class RedisKeys {
 				}
 			}
 			else if (c >= Character.MIN_SURROGATE && c <= Character.MAX_SURROGATE) {
-				// Half a character has no UTF-8 form: all of them would become '?'
+				// Encode half a character by its code. It has no UTF-8 form, so all such
+				// halves would become '?'.
 				encoded.append("%u").append(HEX.toHexDigits((char) c));
 			}
 			else {

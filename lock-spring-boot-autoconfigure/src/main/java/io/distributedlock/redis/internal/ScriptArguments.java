@@ -33,7 +33,8 @@ public final class ScriptArguments extends CommandArgs<byte[], byte[]> {
 	public ScriptArguments(LuaScript script, byte[][] keys, byte[]... arguments) {
 		super(ByteArrayCodec.INSTANCE);
 		if (keys.length > 0) {
-			// For Lettuce, which finds the node of a Cluster by the first key
+			// Also give Lettuce the arguments up to the first key, by which it finds the
+			// node of a Cluster
 			add(script.digest()).add(keys.length).addKey(keys[0]);
 		}
 		this.count = 2 + keys.length + arguments.length;

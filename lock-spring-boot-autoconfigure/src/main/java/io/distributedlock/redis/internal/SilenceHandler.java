@@ -32,8 +32,8 @@ import org.apache.commons.logging.LogFactory;
 final class SilenceHandler extends ChannelDuplexHandler {
 
 	/**
-	 * The replies that measure the round trip. The handshake sends one request at a time,
-	 * and one of two replies may be late by chance.
+	 * How many of the first replies measure the round trip. The handshake sends one
+	 * request at a time, and one of two replies may be late by chance.
 	 */
 	private static final int MEASURED_REPLIES = 2;
 
@@ -44,8 +44,9 @@ final class SilenceHandler extends ChannelDuplexHandler {
 	static final Duration IDLE = Duration.ofSeconds(10);
 
 	/**
-	 * If the timer is late by this time, the whole JVM may have stood still: the reply
-	 * may have arrived, but is not read yet.
+	 * If the timer is late by more than this time, the connection gets another chance.
+	 * The whole JVM may have stood still, so the reply may have arrived without being
+	 * read.
 	 */
 	private static final long STALL = Duration.ofMillis(100).toNanos();
 
@@ -102,7 +103,8 @@ final class SilenceHandler extends ChannelDuplexHandler {
 	@Override
 	public void userEventTriggered(ChannelHandlerContext context, Object event) {
 		if (event instanceof SslHandshakeCompletionEvent) {
-			// The first request leaves only now
+			// Start the wait anew, because the first request leaves only after the TLS
+			// handshake
 			this.waitingSince = this.nanoTime.getAsLong();
 		}
 		context.fireUserEventTriggered(event);
@@ -134,7 +136,7 @@ final class SilenceHandler extends ChannelDuplexHandler {
 		if (!this.waiting) {
 			this.waiting = true;
 			this.waitingSince = this.nanoTime.getAsLong();
-			// One timer for a connection, not one for each command
+			// Keep at most one timer for a connection, not one for each command
 			if (!this.watching) {
 				this.watching = true;
 				checkLater(context, this.limits.silence().toNanos());
@@ -175,7 +177,8 @@ final class SilenceHandler extends ChannelDuplexHandler {
 		else {
 			logger.debug("Redis at %s has not replied for %d ms, connecting again"
 				.formatted(context.channel().remoteAddress(), TimeUnit.NANOSECONDS.toMillis(silentFor)));
-			// Past TLS, which would first wait for a full socket to take its last record
+			// Close the socket directly. The TLS handler would first wait for a full
+			// socket to take its last record.
 			context.pipeline().firstContext().close();
 		}
 	}
