@@ -11,8 +11,9 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * An object whose type has the same methods in Spring Boot 3 and 4, but another name. A
- * missing method is an error, never a missing value.
+ * Calls the getters of an object by reflection, because its type has the same methods in
+ * Spring Boot 3 and 4, but another name. A missing method is an error, never a missing
+ * value.
  *
  * @param type the public type, as the class of the object may not be accessible
  * @param target the object

@@ -31,7 +31,8 @@ record BusyLockAdvice(int status) {
 	}
 
 	/**
-	 * The status for a busy lock may be one after which clients try again.
+	 * Answer a duplicate with 409, whatever the status for a busy lock is. That status
+	 * may be one after which clients try again.
 	 */
 	@ExceptionHandler
 	ProblemDetail handle(DuplicateCallException ex) {

@@ -70,8 +70,8 @@ public final class DistributedLockAutoConfiguration {
 		}
 
 		/**
-		 * Lazy like the stores: an application with its own {@link LockOperations} bean
-		 * does not need it.
+		 * The settings are lazy, like the stores: an application with its own
+		 * {@link LockOperations} bean does not need them.
 		 */
 		@Bean
 		@Lazy

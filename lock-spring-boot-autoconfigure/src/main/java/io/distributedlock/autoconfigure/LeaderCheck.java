@@ -14,8 +14,8 @@ import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
 
 /**
- * Notices a candidate for leadership that loses to another application. Other locks may
- * be shared between applications on purpose.
+ * Notices a candidate for leadership that loses to another application. Only the locks of
+ * leaders are checked, because applications may share other locks on purpose.
  */
 final class LeaderCheck implements LockListener, SmartInitializingSingleton {
 

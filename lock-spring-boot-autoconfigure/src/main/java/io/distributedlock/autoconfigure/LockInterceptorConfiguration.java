@@ -41,7 +41,8 @@ import org.springframework.util.function.SingletonSupplier;
 class LockInterceptorConfiguration {
 
 	/**
-	 * Leaves room for the advisor of transactions around the lock.
+	 * The lowest order of the advisor. It leaves room for the advisor that prepares
+	 * transactions around the lock, whose order is lower by one.
 	 */
 	private static final int MIN_ORDER = Ordered.HIGHEST_PRECEDENCE + 1;
 
@@ -66,7 +67,8 @@ class LockInterceptorConfiguration {
 	}
 
 	/**
-	 * Not lazy, or it would verify nothing.
+	 * The verifier is created even with lazy initialization. No bean depends on it, so it
+	 * would otherwise verify nothing.
 	 */
 	@Bean
 	@Lazy(false)
@@ -77,7 +79,8 @@ class LockInterceptorConfiguration {
 
 	private static void applyProperties(ConfigurableEnvironment environment, LockAdvisor advisor) {
 		if (Boolean.getBoolean("spring.aot.processing")) {
-			// Some properties are set only at run time, so they are checked then
+			// Ahead-of-time processing checks no properties and refuses no annotation,
+			// because some properties are set only at run time. The checks run then.
 			advisor.setLenient(true);
 			return;
 		}

@@ -39,8 +39,8 @@ class LockJobsConfiguration {
 	}
 
 	/**
-	 * Without an order, it follows the configurers of the application, which may set the
-	 * scheduler.
+	 * This configurer has no order, so that it runs after those of the application, which
+	 * may set the scheduler.
 	 */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
@@ -50,8 +50,8 @@ class LockJobsConfiguration {
 	}
 
 	/**
-	 * Spring schedules the tasks at the same event. Its listener is a post-processor, so
-	 * it was added before this one.
+	 * This listener runs after Spring has scheduled the tasks. Spring does that at the
+	 * same event, but its listener is a post-processor, and so was added earlier.
 	 */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
@@ -60,8 +60,8 @@ class LockJobsConfiguration {
 	}
 
 	/**
-	 * A lambda has no event type, so Spring would offer it every event of the
-	 * application.
+	 * Tells the jobs that the tasks are scheduled. It is a class because a lambda has no
+	 * event type, so Spring would offer it every event of the application.
 	 */
 	static class SchedulingListener implements ApplicationListener<ContextRefreshedEvent> {
 

@@ -29,7 +29,8 @@ import org.springframework.context.annotation.Bean;
 public final class LockObservationAutoConfiguration {
 
 	/**
-	 * The locks need this bean. To avoid a cycle, it gets them later.
+	 * The observations get the locks only when they are used. The locks need this bean,
+	 * so a direct dependency would be a cycle.
 	 */
 	@Bean
 	@ConditionalOnMissingBean

@@ -29,8 +29,10 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	private static final String TEST_STORE = "io.distributedlock.test.TestLockStore";
 
 	/**
-	 * These stores need no running bean. Others may need the connection factory of the
-	 * application, so their locks stop in their phase. Names, as Lettuce is optional.
+	 * The stores that need no running bean, and whose locks can therefore run until they
+	 * are destroyed. Other stores may need the connection factory of the application, so
+	 * their locks stop in their phase. The stores are listed by name, because Lettuce is
+	 * optional.
 	 */
 	private static final Set<String> INDEPENDENT_STORES = Set.of("io.distributedlock.redis.RedisLockStore",
 			"io.distributedlock.redis.redlock.RedlockLockStore", MemoryLockStore.class.getName(), TEST_STORE);
@@ -80,13 +82,14 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	}
 
 	private static String storeType(LockTemplate template) {
-		// A mock has no store
+		// The store is null if a test has replaced the template by a mock
 		return ObjectUtils.nullSafeClassName(template.store());
 	}
 
 	/**
-	 * Order the destruction. This is the last phase, as dependencies would change the
-	 * order of the other phases, too.
+	 * Make the other beans depend on the locks, so that they are destroyed first. This
+	 * happens only in the last phase, because dependencies would also change the order in
+	 * which beans stop.
 	 */
 	@Override
 	public void stop() {
@@ -97,7 +100,8 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 		this.destroyedLast.forEach((template) -> addWithDependencies(template, needed));
 		String[] names = beans.getSingletonNames();
 		for (String template : this.destroyedLast) {
-			// The newest bean first, as Spring would destroy them
+			// Register the newest bean first, which keeps the order in which Spring would
+			// destroy them
 			for (int i = names.length - 1; i >= 0; i--) {
 				if (!needed.contains(names[i])) {
 					beans.registerDependentBean(template, names[i]);

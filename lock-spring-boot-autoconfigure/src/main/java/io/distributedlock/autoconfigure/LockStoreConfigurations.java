@@ -57,7 +57,8 @@ final class LockStoreConfigurations {
 	}
 
 	/**
-	 * There is no condition on the property, so an invalid value is reported when the
+	 * The store on one Redis is the default. It has no condition on
+	 * {@code distributed-lock.store}, so that an invalid value is reported when the
 	 * properties are bound.
 	 */
 	@Configuration(proxyBeanMethods = false)

@@ -15,7 +15,8 @@ import org.springframework.core.Ordered;
 import org.springframework.core.PriorityOrdered;
 
 /**
- * Lets the guard of a lease end with the task that has acquired it.
+ * Reports where the tasks of a thread end, so that a lease that one task has left to
+ * expire prevents no commit of the next.
  */
 @Configuration(proxyBeanMethods = false)
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
@@ -46,7 +47,8 @@ class LockTasksConfiguration {
 	}
 
 	/**
-	 * An order alone would lose the tie with a filter of the application that has the
+	 * Registers the filter before all others. It is {@link PriorityOrdered}, because an
+	 * order alone would lose the tie with a filter of the application that has the
 	 * highest precedence, as throttles often do.
 	 */
 	static final class OutermostFilter extends FilterRegistrationBean<RequestTasks> implements PriorityOrdered {

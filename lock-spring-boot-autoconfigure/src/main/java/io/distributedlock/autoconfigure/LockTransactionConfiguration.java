@@ -87,7 +87,8 @@ class LockTransactionConfiguration {
 
 	/**
 	 * Return whether the transactions of locked methods begin inside the lock and suspend
-	 * all others: those of another transaction manager would go on.
+	 * all others. That needs a single transaction manager, because the transactions of a
+	 * second one would go on.
 	 */
 	private static boolean beginInside(LockAdvisor lockAdvisor,
 			@Nullable BeanFactoryTransactionAttributeSourceAdvisor transactionAdvisor,

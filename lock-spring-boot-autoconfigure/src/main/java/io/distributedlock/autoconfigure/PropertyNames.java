@@ -46,13 +46,13 @@ final class PropertyNames {
 			"(?i)(?<=[._])(default.?)?(lease(.?time(out)?)?|lock.?at.?most.?for|expir(y|ation|e(.?after)?)|time.?to.?live)$");
 
 	/**
-	 * What they call the wait time.
+	 * What other libraries call the wait time.
 	 */
 	private static final Pattern WAIT_TIME_SYNONYM = Pattern
 		.compile("(?i)(?<=[._])(default.?)?((acquire|acquisition|wait|try.?lock).?time.?out|max.?wait(.?time)?)$");
 
 	/**
-	 * What they call the nodes of a quorum.
+	 * What other libraries call the nodes of a quorum.
 	 */
 	private static final Pattern NODES_SYNONYM = Pattern
 		.compile("(?i)(?<=redlock[._])(addresses|hosts|servers|ur[il]s)");
@@ -168,8 +168,9 @@ final class PropertyNames {
 	}
 
 	/**
-	 * Insert {@code locks} if that makes the setting of one lock. The global property
-	 * with the same ending would change all locks.
+	 * Insert {@code locks} into a name if that turns it into a setting of one lock.
+	 * Otherwise the suggestion would be the global property with the same ending, which
+	 * changes all locks.
 	 */
 	private String withLocks(String written) {
 		Matcher named = NAMED.matcher(written);
@@ -200,7 +201,8 @@ final class PropertyNames {
 		Stream<String> connection = Stream.of("host", "port", "url", "database").map("spring.data.redis."::concat);
 		Predicate<String> cutShort = (name) -> letters(name).startsWith(letters(written));
 		return Stream.concat(withIndexOf(written).flatMap((name) -> withKeysOf(written, name)), connection)
-			// A wrong 'max-hold' loses locks, so it is never a remote guess
+			// Suggest 'max-hold' only for a similar name, because locks are lost if it is
+			// set by mistake
 			.filter((name) -> !name.endsWith(".max-hold") || letters(written).contains("hold")
 					|| distance(written, name) <= 2)
 			.min(Comparator.comparing((String name) -> distance(written, name) > 2 && !cutShort.test(name))

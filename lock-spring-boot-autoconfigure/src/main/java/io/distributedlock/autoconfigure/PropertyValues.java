@@ -54,7 +54,8 @@ final class PropertyValues extends AbstractBindHandler {
 			return value.equals(binder(environment).bind(PREFIX + "." + name, value.getClass()).orElse(null));
 		}
 		catch (BindException ex) {
-			// Binding all properties fails later, and explains why
+			// An invalid value counts as different here. The binding of all properties
+			// fails later, and explains why.
 			return false;
 		}
 	}
@@ -75,7 +76,8 @@ final class PropertyValues extends AbstractBindHandler {
 	}
 
 	/**
-	 * YAML turns an empty section into an empty text, which must not replace its group.
+	 * Ignore an empty section. YAML turns it into an empty text, which must not replace
+	 * its group of properties.
 	 */
 	@Override
 	public <T> @Nullable Bindable<T> onStart(ConfigurationPropertyName name, Bindable<T> target, BindContext context) {

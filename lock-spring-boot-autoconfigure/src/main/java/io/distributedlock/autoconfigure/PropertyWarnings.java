@@ -31,8 +31,8 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /**
  * Warns about properties that are meant for locks but have no effect, and about values
- * that are easily misread. The first warning leaves out the value, which may be a
- * password.
+ * that are easily misread. The warning about an unknown property leaves out its value,
+ * which may be a password.
  */
 final class PropertyWarnings {
 
@@ -51,7 +51,8 @@ final class PropertyWarnings {
 	private final PropertyNames names = new PropertyNames();
 
 	/**
-	 * The names that the binder looks up. It alone knows which keys of a map it finds.
+	 * The names that the binder has looked up. They are recorded because only the binder
+	 * knows which keys of a map it finds.
 	 */
 	private final Set<ConfigurationPropertyName> read = new HashSet<>();
 
@@ -146,7 +147,8 @@ final class PropertyWarnings {
 	}
 
 	/**
-	 * Let Spring Boot decide which spellings count, in a source with this property alone.
+	 * Return whether a written name is that of a property. Spring Boot decides which
+	 * spellings count, so the name is looked up in a source that has no other.
 	 */
 	private boolean isKnown(String written, PropertySource<?> source) {
 		Map<String, Object> property = Map.of(written, "");
@@ -154,7 +156,8 @@ final class PropertyWarnings {
 			.requireNonNull(ConfigurationPropertySource.from((source instanceof SystemEnvironmentPropertySource)
 					? new SystemEnvironmentPropertySource(source.getName(), property)
 					: new MapPropertySource(source.getName(), property)));
-		// The binder does not look at a list that another source replaces
+		// Also accept the declared names, because the binder does not look at a list that
+		// another source replaces
 		Stream<ConfigurationPropertyName> declared = this.names.withIndexOf(written)
 			.filter((name) -> !name.contains(PropertyNames.KEY))
 			.map(ConfigurationPropertyName::of);

@@ -21,8 +21,8 @@ import org.springframework.util.ClassUtils;
 
 /**
  * Deals with what Spring Boot switches on because the starter brings Spring Data Redis
- * and Lettuce. An application without a Redis gets its cache and its health back. Any
- * other is told which property decides.
+ * and Lettuce. In an application without a Redis, it replaces the Redis cache and removes
+ * the Redis health check. In any other application, it only logs which property decides.
  * <p>
  * The connection factory and the templates always stay: they connect only when they are
  * used. Definitions are replaced afterwards, because a condition would have to change the

@@ -29,7 +29,8 @@ record RedisUse(ConfigurableListableBeanFactory beanFactory, Environment environ
 			Boot3.CACHE + "RedisCacheManagerBuilderCustomizer");
 
 	/**
-	 * The last of these may set an address after this check.
+	 * The types of beans that show a use of Redis. A {@code DynamicPropertyRegistrar}
+	 * counts because it may set an address after this check.
 	 */
 	private static final List<String> TYPES = List.of(DATA + "connection.RedisConnectionFactory",
 			DATA + "connection.RedisConfiguration", DATA + "repository.support.RedisRepositoryFactoryBean",

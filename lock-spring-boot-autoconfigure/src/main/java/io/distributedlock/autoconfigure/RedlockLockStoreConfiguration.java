@@ -146,8 +146,8 @@ class RedlockLockStoreConfiguration {
 	}
 
 	/**
-	 * Lettuce sometimes rejects the first command on a connection if its credentials are
-	 * not static.
+	 * Set static credentials, because with others Lettuce sometimes rejects the first
+	 * command on a connection.
 	 */
 	private static void setCredentials(RedisURI uri, @Nullable RedisCredentials credentials) {
 		uri.setCredentialsProvider(new StaticCredentialsProvider(credentials));

@@ -99,8 +99,8 @@ final class UnusedRedisRepositoriesFilter implements AutoConfigurationImportFilt
 				.filter(AnnotatedBeanDefinition.class::isInstance)
 				.map((definition) -> ((AnnotatedBeanDefinition) definition).getMetadata())
 				.flatMap(RepositoryScanner::packages)
-				// Spring Boot ignores the default package, which spans the whole class
-				// path
+				// Skip the default package, as Spring Boot does, because it spans the
+				// whole class path
 				.filter(StringUtils::hasText)
 				.distinct()
 				.flatMap((each) -> findCandidateComponents(each).stream())
