@@ -61,7 +61,8 @@ public final class CachePostProcessor implements BeanPostProcessor, PriorityOrde
 						ex);
 			}
 		}
-		// The objects that factory beans create come here only
+		// The product of a FactoryBean gets only this callback, not the one before
+		// initialization
 		return postProcessBeforeInitialization(bean, beanName);
 	}
 
@@ -104,7 +105,8 @@ public final class CachePostProcessor implements BeanPostProcessor, PriorityOrde
 	}
 
 	/**
-	 * The collections of other cache providers may be remote.
+	 * Return whether a collection is one of the JDK, and so is safe to iterate. The
+	 * collections of other cache providers may be remote.
 	 */
 	private static boolean isLocal(Object collection) {
 		return collection.getClass().getName().startsWith("java.");

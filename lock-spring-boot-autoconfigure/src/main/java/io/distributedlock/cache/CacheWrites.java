@@ -37,7 +37,7 @@ final class CacheWrites implements PendingWrites {
 			CacheWrites.class.getClassLoader());
 
 	/**
-	 * Has no more elements than the Redis client has commands in its queue.
+	 * The unconfirmed writes. The Redis client's queue of commands bounds their number.
 	 */
 	private final Set<Write> pending = ConcurrentHashMap.newKeySet();
 
@@ -69,7 +69,8 @@ final class CacheWrites implements PendingWrites {
 	}
 
 	private static boolean mayBlock() {
-		// A thread of Netty may be the one that must read the reply
+		// A thread of Netty must not wait for a reply, because it may be the one that has
+		// to read it
 		return !Schedulers.isInNonBlockingThread()
 				&& !(NETTY_PRESENT && Thread.currentThread() instanceof FastThreadLocalThread);
 	}

@@ -46,8 +46,8 @@ interface BlockedThread {
 
 	/**
 	 * Serve the thread before the other waiters of its instance, unless the lock keeps
-	 * their order. Each of them could otherwise take the place of the victim, and cause
-	 * the same deadlock again.
+	 * their order. Each of them could otherwise get the lock that the victim frees, and
+	 * cause the same deadlock again.
 	 */
 	void goFirst();
 

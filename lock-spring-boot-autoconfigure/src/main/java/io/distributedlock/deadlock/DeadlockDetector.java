@@ -45,7 +45,8 @@ final class DeadlockDetector {
 	private static final long MAX_PAUSE = Duration.ofMillis(200).toNanos();
 
 	/**
-	 * A thread with more locks is reported only under those that are wanted.
+	 * A thread that holds more locks than this is reported only under those that other
+	 * threads want.
 	 */
 	private static final int MAX_REPORTS_PER_THREAD = 100;
 
@@ -148,7 +149,8 @@ final class DeadlockDetector {
 	}
 
 	/**
-	 * Pause in short steps, as a new wait shortens the pause.
+	 * Pause until the next round, or stop if nothing is left to do. The pause has short
+	 * steps, so that a new wait can end it early.
 	 */
 	private void rest(long rested) {
 		if (this.threads.isEmpty() && (this.exchange == null || !this.exchange.hasReports())) {
@@ -164,7 +166,8 @@ final class DeadlockDetector {
 	}
 
 	/**
-	 * Describe the threads that block other blocked threads. No others can be in a cycle.
+	 * Describe the blocked threads that hold a lock that a blocked thread wants. No other
+	 * thread can be in a cycle.
 	 */
 	private CompletionStage<Map<Wait, BlockedThread>> examine(List<BlockedThread> blocked, Set<String> wantedHere) {
 		Set<String> wanted = new HashSet<>(wantedHere);
@@ -181,8 +184,9 @@ final class DeadlockDetector {
 	}
 
 	/**
-	 * Report under each lock of a blocked thread what that thread wants, and under the
-	 * wanted locks also its whole wait.
+	 * Write the reports of this instance, and read those of the others. Under each lock
+	 * of a blocked thread, the report names the lock that the thread wants. Under a lock
+	 * that is wanted itself, it also describes the whole wait.
 	 */
 	private CompletionStage<Reading> exchange(List<BlockedThread> blocked, Set<String> wanted,
 			Map<Wait, BlockedThread> own) {

@@ -29,8 +29,8 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Shows the {@link DeadlockDetector} the threads that wait for a lock while they hold
- * others, and carries out its decisions.
+ * Passes the threads that wait for a lock while they hold others to the
+ * {@link DeadlockDetector}, and carries out its decisions.
  *
  * @since 0.1.0
  * @hidden
@@ -41,7 +41,8 @@ public final class NestedWaits implements WaitWatcher {
 	private static final Log logger = LogFactory.getLog(NestedWaits.class);
 
 	/**
-	 * Most waits are shorter, and cost nothing.
+	 * The detector sees a wait only after this time. Most waits are shorter, so they cost
+	 * nothing.
 	 */
 	private static final long FIRST_CHECK_DELAY = Duration.ofMillis(100).toNanos();
 
@@ -114,7 +115,8 @@ public final class NestedWaits implements WaitWatcher {
 	}
 
 	/**
-	 * Return the method that has called this library. Too slow for every acquisition.
+	 * Return the method that has called this library. Only blocked threads look it up,
+	 * because walking the stack is too slow for every acquisition.
 	 */
 	private static @Nullable String callingMethod() {
 		return StackWalker.getInstance()
@@ -124,7 +126,8 @@ public final class NestedWaits implements WaitWatcher {
 	}
 
 	/**
-	 * Created on the thread that waits, and then used by the timer.
+	 * The wait of one thread, as the detector sees it. It is created on the thread that
+	 * waits, and then used by the timer.
 	 */
 	private final class Blocked implements BlockedThread {
 

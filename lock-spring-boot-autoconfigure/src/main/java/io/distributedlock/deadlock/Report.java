@@ -58,7 +58,7 @@ record Report(Set<String> wanted, List<Wait> waits, boolean suspects, Map<String
 					case "wait" -> waits.add(readWait(note.author(), line));
 					case "hold" -> waits.get(waits.size() - 1).holds().add(readHold(line));
 					default -> {
-						// A line of a later version
+						// Ignore unknown lines, which a later version may have written
 					}
 				}
 			}

@@ -38,7 +38,8 @@ final class ReportExchange {
 	private static final Log logger = LogFactory.getLog(ReportExchange.class);
 
 	/**
-	 * No lock has a key that begins like this, as a name has no colon.
+	 * The prefix of the keys of reports. It cannot collide with the key of a lock,
+	 * because the name of a lock has no colon.
 	 */
 	private static final String PREFIX = "distributed-lock:waits:";
 
@@ -122,7 +123,8 @@ final class ReportExchange {
 	}
 
 	/**
-	 * A failed write is not repeated: the next refresh replaces the note, or it expires.
+	 * Write notes in batches. A failed write is not repeated: the next refresh replaces
+	 * the note, or it expires.
 	 */
 	private List<CompletableFuture<?>> write(Map<String, Note> changes) {
 		List<CompletableFuture<?>> replies = new ArrayList<>();
@@ -171,8 +173,8 @@ final class ReportExchange {
 	}
 
 	/**
-	 * Call the store. A failure concerns one key only, as the others may be on other
-	 * servers.
+	 * Call the store, and treat a failure as an empty reply. The round goes on, because
+	 * other keys may be on servers that work.
 	 */
 	private CompletableFuture<List<Note>> call(Supplier<CompletionStage<List<Note>>> command) {
 		return LockTimer.SHARED

@@ -33,7 +33,8 @@ record Wait(String instance, long number, Rank rank, String thread, @Nullable St
 
 	LockDeadlockException.Link asLinkAfter(Wait previous) {
 		Hold hold = this.holds.stream().filter((each) -> each.key().equals(previous.key())).findFirst().orElseThrow();
-		// The rest of the name is the secret part of owner IDs
+		// Show the name of the instance only up to the colon, because the rest is the
+		// secret part of its owner IDs
 		String shown = this.instance.split(":", 2)[0];
 		return new LockDeadlockException.Link(shown, this.thread, hold.key(), hold.method(), this.key, this.method,
 				this.queued);

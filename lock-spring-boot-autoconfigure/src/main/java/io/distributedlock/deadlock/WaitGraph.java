@@ -20,9 +20,9 @@ import io.distributedlock.LockDeadlockException;
 
 /**
  * Who waits for whom. A cycle alone is no deadlock, as a running thread may return a
- * permit. So the graph keeps only threads that its other threads suffice to keep out. A
- * deadlock is a group of them that all wait for each other, and for no thread outside the
- * group.
+ * permit. So the graph keeps a thread only if the other threads in the graph hold enough
+ * to keep it out. A deadlock is a group of them that all wait for each other, and for no
+ * thread outside the group.
  */
 final class WaitGraph {
 
@@ -100,9 +100,9 @@ final class WaitGraph {
 	}
 
 	/**
-	 * Among equally impatient threads, prefer one that frees the whole group, such as the
-	 * writer among several readers. It must be on every cycle, so any cycle supplies the
-	 * candidates.
+	 * Choose the thread that gives way. Among equally impatient threads, prefer one that
+	 * frees the whole group, such as the writer among several readers. Such a thread is
+	 * on every cycle, so any one cycle supplies the candidates.
 	 */
 	private static Vertex victim(Set<Vertex> group, List<Wait> members) {
 		Comparator<Vertex> order = Comparator.comparing((vertex) -> vertex.wait, VICTIMS_FIRST);
@@ -186,7 +186,8 @@ final class WaitGraph {
 		}
 
 		void waitFor(Vertex holder, Wait.Hold hold) {
-			// A lease that ends by itself in time lets the waiter in
+			// A hold does not block the waiter if it expires before the wait ends, or if
+			// both are shared
 			if (hold.millisLeft() > this.wait.millisLeft()
 					&& (hold.exclusive() || this.wait.permits() < Integer.MAX_VALUE)) {
 				this.holders.add(holder);

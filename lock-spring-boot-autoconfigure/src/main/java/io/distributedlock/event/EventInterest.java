@@ -51,7 +51,8 @@ record EventInterest(ApplicationContext context) {
 		List<ApplicationListener<?>> listeners = new ArrayList<>(known.getApplicationListeners());
 		for (String name : beans.getBeanNamesForType(ApplicationListener.class, true, false)) {
 			Object existing = beans.getSingleton(name);
-			// Only the return type of its @Bean method shows what a lambda listens to
+			// Check the bean definition, because only the return type of its @Bean method
+			// shows which events a lambda listens to
 			if (beans.containsBeanDefinition(name)
 					&& !supports(beans.getMergedBeanDefinition(name).getResolvableType(), event)) {
 				listeners.removeIf((listener) -> listener == existing);

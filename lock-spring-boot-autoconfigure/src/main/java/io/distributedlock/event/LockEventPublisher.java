@@ -47,7 +47,8 @@ public final class LockEventPublisher implements LockListener, SmartLifecycle {
 	}
 
 	/**
-	 * Before the start, the event listeners are unknown.
+	 * Count as active before the start, too, because the event listeners are not known
+	 * until then.
 	 */
 	@Override
 	public boolean isActive() {

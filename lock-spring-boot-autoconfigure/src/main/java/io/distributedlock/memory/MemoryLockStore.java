@@ -67,7 +67,7 @@ public final class MemoryLockStore implements LockStore {
 	private final MemoryNotes notes;
 
 	/**
-	 * Created once, not for each use of a lock.
+	 * The changes are fields, so that no lambda is created for each use of a lock.
 	 */
 	private final Change<LeaseRequest, AcquireReply> asking = (lock, request, now) -> ask(lock, request, false, now);
 

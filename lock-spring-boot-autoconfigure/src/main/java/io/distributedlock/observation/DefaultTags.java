@@ -27,7 +27,8 @@ final class DefaultTags<O extends Enum<O>> {
 
 	@SuppressWarnings("EnumOrdinal") // the list is in the same order
 	KeyValues of(LockObservationContext<O> context) {
-		// In the order of their keys, which saves Micrometer the sorting
+		// List the key values in the order of their keys, which saves Micrometer the
+		// sorting
 		return KeyValues.of(KeyValue.of(LowCardinalityKeyNames.MODE, context.getMode()),
 				KeyValue.of(LowCardinalityKeyNames.NAME, context.getLockName()),
 				this.outcomes.get(context.getOutcome().ordinal()));

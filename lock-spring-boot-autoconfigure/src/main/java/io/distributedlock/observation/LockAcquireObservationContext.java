@@ -23,7 +23,8 @@ public class LockAcquireObservationContext extends LockObservationContext<LockAc
 		super(lockName, key, mode, Outcome.UNKNOWN);
 	}
 
-	// Compiled conventions link to these two signatures, not to the erased inherited ones
+	// These two overrides must stay: compiled conventions link to their signatures, not
+	// to the erased inherited ones
 
 	@Override
 	public Outcome getOutcome() {

@@ -21,7 +21,8 @@ public class LockHoldObservationContext extends LockObservationContext<LockHoldO
 		this.fencingToken = fencingToken;
 	}
 
-	// Compiled conventions link to these two signatures, not to the erased inherited ones
+	// These two overrides must stay: compiled conventions link to their signatures, not
+	// to the erased inherited ones
 
 	@Override
 	public Outcome getOutcome() {

@@ -79,7 +79,8 @@ public abstract class LockObservationContext<O extends Enum<O>> extends Observat
 		this.outcome = outcome;
 	}
 
-	// The other methods for key values call these
+	// The following overrides keep the key values in SortedKeyValues. The other methods
+	// for key values call them.
 
 	@Override
 	public Observation.Context addLowCardinalityKeyValue(KeyValue keyValue) {

@@ -77,7 +77,8 @@ public final class LockObservations implements LockListener {
 	@InternalApi
 	@Override
 	public int bytesPerHold(LockSpec spec) {
-		// Never started: it only shows whether a predicate turns the observation off
+		// This observation is never started. It only shows whether a predicate turns the
+		// observation of holds off.
 		Observation probe = LockObservationDocumentation.HOLD.observation(this.holdConvention, DEFAULT_HOLD,
 				() -> new LockHoldObservationContext(this.names.bounded(spec.name()), spec.key(), this.mode.obtain(),
 						0),

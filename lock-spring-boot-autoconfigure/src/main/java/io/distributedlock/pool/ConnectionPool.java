@@ -28,7 +28,8 @@ public interface ConnectionPool {
 	boolean isExhausted();
 
 	/**
-	 * Return whether threads queue for a connection that a spare one cannot be kept from.
+	 * Return whether other threads are queuing for a connection, and would take the spare
+	 * one before the holder that it is kept for.
 	 * @return true if it is futile to wait for a spare connection
 	 */
 	boolean isSpareContested();

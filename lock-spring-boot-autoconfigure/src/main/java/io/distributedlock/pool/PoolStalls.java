@@ -48,12 +48,12 @@ public final class PoolStalls implements WaitWatcher {
 	private static final long MAX_WAIT_FOR_SPARE = Duration.ofMillis(500).toNanos();
 
 	/**
-	 * The waiters that have a connection, so the pools bound their number.
+	 * The waiters that have a connection. The sizes of the pools bound this map.
 	 */
 	private final Map<Waiting, Connected> connected = new ConcurrentHashMap<>();
 
 	/**
-	 * Lets only one waiter give way for one stall.
+	 * Held while a victim is chosen, so that only one waiter gives way for one stall.
 	 */
 	private final ReentrantLock deciding = new ReentrantLock();
 
@@ -75,7 +75,7 @@ public final class PoolStalls implements WaitWatcher {
 		this.warnings = warnings;
 	}
 
-	// Prevention
+	// The methods from here to mustStepBack prevent a stall
 
 	@Override
 	public void arrives(Waiting waiting) {
@@ -167,7 +167,8 @@ public final class PoolStalls implements WaitWatcher {
 			return false;
 		}
 		pool.reserve(true);
-		// The lease runs meanwhile, and its method must not begin without it
+		// Wait for at most a quarter of the lease, so that the locked method does not
+		// begin after its lease has expired
 		long now = this.view.nanoTime();
 		long end = now + Math.min(MAX_WAIT_FOR_SPARE, lease.remainingValidity(now).toNanos() / 4);
 		while (pool.isExhausted() && now - end < 0 && !granted.isNearlyOverdue(now)) {
@@ -185,7 +186,7 @@ public final class PoolStalls implements WaitWatcher {
 		return false;
 	}
 
-	// The end of a stall
+	// The methods from here on end a stall
 
 	@Override
 	public long look(Waiting waiting) {
@@ -221,7 +222,8 @@ public final class PoolStalls implements WaitWatcher {
 			}
 			StalledThreads stalled = new StalledThreads(pool, this.view);
 			List<Waiting> waits = waiters.stream().map(Connected::waiting).toList();
-			// Returning an idle connection costs no call, so it needs less proof
+			// Returning an idle connection makes no call fail, so one stalled holder is
+			// proof enough. To fail a call, all waiters must be stalled.
 			boolean proven = own.isIdle() ? stalled.includeHolder() : stalled.includeAll(waits);
 			// The threads were seen one after the other, so check that none has moved on
 			if (!proven || !pool.isUsedUpBy(used) || waits.stream().anyMatch(Waiting::hasEnded)) {
@@ -235,8 +237,8 @@ public final class PoolStalls implements WaitWatcher {
 	}
 
 	/**
-	 * As in a deadlock, a caller that expects to fail gives way, or else the one whose
-	 * wait ends first.
+	 * Order the waiters as for a deadlock: a caller that expects to fail gives way first,
+	 * or else the one whose wait ends first.
 	 */
 	private Comparator<Connected> victimsFirst() {
 		long now = this.view.nanoTime();

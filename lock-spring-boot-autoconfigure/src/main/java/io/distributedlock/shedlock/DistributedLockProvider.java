@@ -159,9 +159,9 @@ public final class DistributedLockProvider implements ExtensibleLockProvider {
 		}
 
 		/**
-		 * Return whether the lock was unlocked, on any thread, or has ended and no job
-		 * will unlock it. The thread may lock again then. A job whose lock has ended
-		 * still has it, so that a commit in the job fails.
+		 * Return whether the thread may take this lock again: it was unlocked, on any
+		 * thread, or it has ended and no job will unlock it. A running job keeps a lock
+		 * that has ended, so that a commit in the job fails.
 		 */
 		boolean isGone() {
 			if (!this.unlocked && isOver() && !isInJob()) {
@@ -200,8 +200,8 @@ public final class DistributedLockProvider implements ExtensibleLockProvider {
 		}
 
 		/**
-		 * Return by how much to extend the lease. Until its first end, it is renewed if
-		 * the store does not accept the whole time at once.
+		 * Return by how much to extend the lease. Up to its first end, renewals keep the
+		 * lease alive, so an extension within that time is cut to the store's limit.
 		 */
 		private Duration extension(Duration atMost) {
 			boolean renewed = System.nanoTime() + atMost.toNanos() - this.firstEnd <= 0;

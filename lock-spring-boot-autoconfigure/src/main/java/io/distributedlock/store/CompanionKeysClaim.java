@@ -31,7 +31,8 @@ public final class CompanionKeysClaim {
 	private final List<String> keys;
 
 	/**
-	 * A use of a lock token has several keys, too, but holds them from the start.
+	 * The use of a lock token, or null if the claim is for former keys. A use has several
+	 * keys, too, but holds them from the start.
 	 */
 	private final @Nullable TokenUse tokenUse;
 

@@ -125,7 +125,8 @@ public final class CompanionKeysStore implements LockStore {
 	@Override
 	public CompletionStage<Boolean> release(LeaseRequest request) {
 		if (request.isMark()) {
-			// The engine releases whatever it has given up, but the success has happened
+			// A mark is never released. The engine releases every request that it has
+			// given up, but the success that the mark records has happened.
 			return CompletableFuture.completedStage(true);
 		}
 		return staged(() -> {
@@ -160,8 +161,8 @@ public final class CompanionKeysStore implements LockStore {
 	}
 
 	/**
-	 * Unlike the other operations, this lets an exception through, as it means that the
-	 * lock is unchanged.
+	 * Transfer a lock. Unlike the other operations, this one lets an exception of the
+	 * store through, because that tells the caller that the lock is unchanged.
 	 */
 	@Override
 	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
@@ -217,8 +218,9 @@ public final class CompanionKeysStore implements LockStore {
 	}
 
 	/**
-	 * A holder of this version releases the key itself when it learns of its loss. So the
-	 * key is released under its owner ID, which spares the next holder.
+	 * Free a former key. A holder of this version releases the key itself when it learns
+	 * of its loss, and the next caller may have taken it by then. So its key is released
+	 * under its owner ID, and not by force.
 	 */
 	private CompletionStage<?> free(LockState former) {
 		if (!holders(former).allMatch(FormerKeyOwnerIds::hasFormerKeys)) {
@@ -276,7 +278,8 @@ public final class CompanionKeysStore implements LockStore {
 	}
 
 	/**
-	 * A holder uses the fencing tokens of its last former key.
+	 * Return the fencing token of the holder, which uses the tokens of its last former
+	 * key.
 	 */
 	private static long fencingToken(LockState current, List<LockState> heldFormers) {
 		return heldFormers.stream()

@@ -24,7 +24,8 @@ import io.distributedlock.InternalApi;
 public final class FormerKeyOwnerIds {
 
 	/**
-	 * A longer owner ID would not fit into a {@link NoteText#field field of a note}.
+	 * The limit for an owner ID that names former keys. A longer one would not fit into a
+	 * {@link NoteText#field field of a note}.
 	 */
 	private static final int MAX_LENGTH = 280;
 
@@ -52,7 +53,8 @@ public final class FormerKeyOwnerIds {
 	}
 
 	/**
-	 * Half a character would come back from UTF-8 as another key.
+	 * Return whether a key has a surrogate. An owner ID does not name such a key, because
+	 * half a character would come back from UTF-8 as another key.
 	 */
 	private static boolean hasSurrogate(String key) {
 		for (int i = 0; i < key.length(); i++) {

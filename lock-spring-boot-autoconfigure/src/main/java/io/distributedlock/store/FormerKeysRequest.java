@@ -83,11 +83,13 @@ final class FormerKeysRequest implements KeyGroup {
 
 	private CompletionStage<AcquireReply> afterCurrent(AcquireReply ofCurrent, boolean enqueue) {
 		if (ofCurrent instanceof Granted granted) {
-			// A key whose release has failed would keep this owner out, too
+			// First repeat the releases that have failed, because a former key that is
+			// still held under an earlier owner ID would keep this owner out, too
 			sendUnreleased();
 			return acquireFormer(enqueue).thenCompose((ofFormer) -> afterFormer(granted, ofFormer, enqueue));
 		}
-		// A quorum names the owner itself if it has granted an earlier request
+		// Give the former keys back unless the holder is this owner itself, which a
+		// quorum reports if it has granted an earlier request
 		if (!(ofCurrent instanceof Busy busy && busy.holder().equals(this.request.owner()))) {
 			this.claim.giveBack(this.request);
 		}
@@ -111,12 +113,14 @@ final class FormerKeysRequest implements KeyGroup {
 	private CompletionStage<AcquireReply> afterFormer(Granted ofCurrent, AcquireReply ofFormer, boolean enqueue) {
 		boolean early = this.claim.replied();
 		if (early && ofFormer instanceof Granted former && former.fencingToken() < ofCurrent.fencingToken()) {
-			// A holder of the current key alone may have come in between
+			// The former key has the lower token, so a holder of the current key alone
+			// may have come in between. Take the former key again to get a higher token.
 			this.claim.giveBack(this.request);
 			return afterCurrent(ofCurrent, enqueue);
 		}
 		if (ofFormer instanceof Granted last) {
-			// An owner that has given up has nothing left to align, which is no failure
+			// Ignore a failure if the owner has given up meanwhile, because it has no
+			// tokens left to align
 			return this.claim.withinTurn(this.store.alignFencingTokens(renewals(), last)
 				.exceptionallyCompose((failure) -> this.claim.hasEnded() ? CompletableFuture.completedStage(last)
 						: CompletableFuture.failedStage(failure)));
@@ -134,7 +138,8 @@ final class FormerKeysRequest implements KeyGroup {
 	}
 
 	/**
-	 * Release the keys, as the engine sends no release for an owner that was not queued.
+	 * Refuse an owner that does not wait. Its keys are released here, because the engine
+	 * sends no release for an owner that was not queued.
 	 */
 	private CompletionStage<AcquireReply> refuse(Busy refusal) {
 		this.claim.refuse(refusal);
@@ -161,7 +166,8 @@ final class FormerKeysRequest implements KeyGroup {
 			return RenewReply.ofAll(replies);
 		}
 		if (!this.claim.hasEnded() && !replies.stream().allMatch(RenewReply.LOST::equals)) {
-			// If this fails, the holder's release follows, or the keys expire
+			// The reply is ignored: if this release fails, the holder's own release
+			// follows, or the keys expire
 			release();
 		}
 		return RenewReply.LOST;
@@ -178,11 +184,14 @@ final class FormerKeysRequest implements KeyGroup {
 	}
 
 	CompletionStage<Boolean> transfer(String successor) {
-		// A renewal that overlaps must not release the keys that are still to come
+		// Mark the claim as ended first. An overlapping renewal finds the transferred
+		// keys lost, and must not release those that are still to be transferred.
 		this.claim.markEnded();
 		List<CompletionStage<Boolean>> replies = new ArrayList<>(List.of(this.store.transfer(this.current, successor)));
 		for (LeaseRequest former : this.claim.requests(this.request)) {
-			// Only a refusal of the first key may be thrown: it leaves the lock unchanged
+			// An exception for a former key becomes a failed stage. Only that for the
+			// current key may be thrown, because a thrown exception means that the lock
+			// is unchanged.
 			replies.add(CompletableFuture.completedFuture(former)
 				.thenCompose((one) -> this.store.transfer(one, successor)));
 		}
@@ -196,7 +205,8 @@ final class FormerKeysRequest implements KeyGroup {
 	 */
 	private CompletionStage<Boolean> end(boolean keep) {
 		this.claim.markEnded();
-		// In this order, a key that is given back meanwhile is in one of the two lists
+		// Read the requested keys before the unreleased ones, so that a key that is given
+		// back meanwhile is in one of the two lists
 		List<LeaseRequest> requested = this.claim.requested(this.request);
 		List<CompletionStage<Boolean>> replies = sendUnreleased();
 		requested.forEach((former) -> replies.add(send(former, keep)));
@@ -220,7 +230,8 @@ final class FormerKeysRequest implements KeyGroup {
 	}
 
 	/**
-	 * An exception for one key must not prevent the release of the others.
+	 * Release or keep one key. An exception becomes a failed stage, so that it does not
+	 * prevent the release of the other keys.
 	 */
 	private CompletionStage<Boolean> send(LeaseRequest one, boolean keep) {
 		try {

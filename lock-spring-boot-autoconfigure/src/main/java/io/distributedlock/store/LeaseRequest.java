@@ -88,7 +88,8 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 	 * @return the number, as {@link #permits()} returns it
 	 */
 	public static int permits(String owner) {
-		// Every command asks this, and the JDK searches much faster forwards
+		// Most owners are exclusive, and every command asks this. So rule them out with
+		// indexOf, which is much faster than a search from the end.
 		if (owner.indexOf('~') < 0) {
 			return EXCLUSIVE;
 		}

@@ -43,7 +43,8 @@ public final class NoteText {
 	}
 
 	private static String printable(String text) {
-		// Half a character would not survive the way through the store
+		// Replace half characters with '?' first, because they would not survive the way
+		// through the store
 		return LockException.printable(new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.UTF_8));
 	}
 

@@ -134,7 +134,8 @@ public final class TokenUse {
 
 		@Override
 		public List<LeaseRequest> renewals() {
-			// After the end, nothing would give the lock its expiry back
+			// After the use has ended, a renewal must not prolong the lock, because
+			// nothing would give it the expiry of the token back
 			Duration ttl = TokenUse.this.ended ? NOT_RENEWED : this.request.ttl();
 			raise(TokenUse.this.renewedUntil, TokenUse.this.nanoTime.getAsLong() + ttl.toNanos());
 			return Stream
@@ -158,8 +159,8 @@ public final class TokenUse {
 		}
 
 		/**
-		 * The engine may repeat this much later. So the lock is changed only while the
-		 * use key shows that no other use has begun.
+		 * End the use. The engine may repeat this call much later. So the lock is changed
+		 * only while the use key shows that no other use has begun.
 		 * @param kept for how long the lock must stay taken in any case
 		 */
 		private CompletionStage<Boolean> end(Duration kept) {
@@ -167,7 +168,8 @@ public final class TokenUse {
 			if (!isReleased() && kept.isZero() && TokenUse.this.renewedUntil.get() - TokenUse.this.expiry.get() <= 0) {
 				return this.store.release(this.useKey);
 			}
-			// The time for which the lock is kept must not prolong the use key
+			// The renewal only checks that this use still holds the use key. It must not
+			// prolong that key by the time for which the lock is kept.
 			LeaseRequest check = kept.isZero() ? this.useKey : this.useKey.withTtl(NOT_RENEWED);
 			return this.store.renew(List.of(check)).thenCompose((replies) -> switch (replies.get(0)) {
 				case RENEWED -> leaveLock(kept);
@@ -183,11 +185,12 @@ public final class TokenUse {
 				return forEachKey((rest.compareTo(kept) > 0) ? rest : kept, this.store::keep);
 			}
 			if (!kept.isZero()) {
-				// The lock stays taken, but the token must not open it any more
+				// The lock must stay taken, but the token must not open it any more. So
+				// transfer it to the owner of this use.
 				return forEachKey(kept, (each) -> this.store.transfer(each, this.request.owner()));
 			}
-			// A store shortens the counter key only if the release names a long time to
-			// live
+			// Release with the longer of the two times, because a store shortens the
+			// counter key only if the release names a long time to live
 			return forEachKey((rest.compareTo(this.request.ttl()) > 0) ? rest : this.request.ttl(),
 					this.store::release);
 		}

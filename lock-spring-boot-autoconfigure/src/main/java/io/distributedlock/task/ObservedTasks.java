@@ -36,14 +36,16 @@ public final class ObservedTasks implements ObservationHandler<Observation.Conte
 
 	@Override
 	public boolean supportsContext(Observation.Context context) {
-		// Spring Integration observes each step of a flow as a receiver
+		// Spring Integration is left out, because it observes each step of a flow as a
+		// receiver, and a step is not a task
 		return context instanceof ScheduledTaskObservationContext
 				|| (context instanceof ReceiverContext<?> && !(context instanceof RequestReplyReceiverContext<?, ?>)
 						&& !context.getClass().getName().startsWith("org.springframework.integration."));
 	}
 
 	/**
-	 * The first scope is that of the task. Context propagation opens further ones.
+	 * Begin the task with the first scope of its observation. Later scopes, which context
+	 * propagation opens, are ignored.
 	 */
 	@Override
 	public void onScopeOpened(Observation.Context context) {

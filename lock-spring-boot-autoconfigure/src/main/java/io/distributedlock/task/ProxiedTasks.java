@@ -23,8 +23,8 @@ import org.springframework.util.ClassUtils;
 
 /**
  * Reports the calls of {@code @Async} methods and of message listeners as tasks. It only
- * adds advice to beans that have a proxy, since a new proxy could break a bean. Without
- * an order, it follows the post-processors that create them.
+ * adds advice to beans that have a proxy, since a new proxy could break a bean. It has no
+ * order, so that it runs after the post-processors that create proxies.
  *
  * @since 0.1.0
  * @hidden
@@ -64,7 +64,8 @@ public final class ProxiedTasks implements BeanPostProcessor {
 			List<Advisor> advisors = List.of(proxy.getAdvisors());
 			for (int i = advisors.size() - 1; i >= 0; i--) {
 				if (advisors.get(i) instanceof AsyncAnnotationAdvisor async) {
-					// The advice behind it runs on the thread of the executor
+					// Add the advice after that of @Async, so that it runs on the thread
+					// of the executor
 					proxy.addAdvisor(i + 1, new DefaultPointcutAdvisor(async.getPointcut(), AS_TASK));
 				}
 			}

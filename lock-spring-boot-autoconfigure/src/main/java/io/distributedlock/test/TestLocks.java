@@ -164,7 +164,8 @@ public final class TestLocks implements AutoCloseable {
 			join(this.store.locks().forceRelease(key));
 			TokenOwner token = TokenOwner.parse(state.holder());
 			if (token != null) {
-				// This tells the code that runs under the token
+				// Free the use key, too, which tells the code that runs under the token
+				// of the loss
 				join(this.store.locks().forceRelease(token.useKey()));
 				token.requests(key, Duration.ZERO).forEach(this.store.locks()::release);
 			}
@@ -261,7 +262,8 @@ public final class TestLocks implements AutoCloseable {
 			verifyNoneHeld();
 		}
 		catch (AssertionError ex) {
-			// A thread remembers the locks that it has lost
+			// Release the leases of this thread first. After the restart it would
+			// remember them as lost, and trouble the next test.
 			releaseLeaksOfThisThread();
 			stop();
 			this.operations.start();
@@ -293,7 +295,8 @@ public final class TestLocks implements AutoCloseable {
 	}
 
 	/**
-	 * Stop the locks, and free those that this leaves to expire.
+	 * Stop the locks, and free those that are still held, which a stop would leave to
+	 * expire.
 	 */
 	private void stop() {
 		List<Hold> held = holds();

@@ -37,7 +37,8 @@ public final class TestLocksExtension implements BeforeEachCallback, AfterEachCa
 
 	@Override
 	public void afterEach(ExtensionContext context) {
-		// Before version 5.13, JUnit does not close what is in its store
+		// Close the locks here, because JUnit before version 5.13 does not close what is
+		// in its store
 		try (TestLocks locks = locks(context)) {
 			locks.end();
 		}
