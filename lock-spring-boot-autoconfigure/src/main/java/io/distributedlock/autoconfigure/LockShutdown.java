@@ -87,9 +87,9 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	}
 
 	/**
-	 * Make the other beans depend on the locks, so that they are destroyed first. This
-	 * happens only in the last phase, because dependencies would also change the order in
-	 * which beans stop.
+	 * Make the other beans depend on the locks, so that the locks are destroyed last.
+	 * This happens only in the last phase, because dependencies would also change the
+	 * order in which beans stop.
 	 */
 	@Override
 	public void stop() {
