@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -62,6 +61,8 @@ public final class RedisLockStore implements LockStore {
 	private static final LuaScript INSPECT = LuaScript.load("inspect.lua");
 
 	private static final LuaScript MARK = LuaScript.load("mark.lua");
+
+	private static final LuaScript TIME_LEFT = LuaScript.load("time-left.lua");
 
 	private static final LuaScript TRANSFER = LuaScript.load("transfer.lua");
 
@@ -308,13 +309,10 @@ public final class RedisLockStore implements LockStore {
 	@InternalApi
 	@Override
 	public CompletionStage<Optional<Duration>> timeLeft(String key) {
-		LockConnection<RedisServers> connection = session().connection();
-		return connection.connected().commands().pttl(this.keys.lock(key)).handle((millis, failure) -> {
-			if (failure != null) {
-				throw new CompletionException(connection.failed(RedisErrors.translate(failure)));
-			}
-			return (millis != NO_SUCH_KEY) ? Optional.of(Duration.ofMillis(Math.max(millis, 0))) : Optional.empty();
-		});
+		return session().run(
+				TIME_LEFT, ScriptOutputType.INTEGER, (Long millis) -> (millis != NO_SUCH_KEY)
+						? Optional.of(Duration.ofMillis(Math.max(millis, 0))) : Optional.empty(),
+				new byte[][] { this.keys.lock(key) });
 	}
 
 	/**

@@ -9,13 +9,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
+import io.distributedlock.DistributedLock;
+import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
+import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.ReleaseMode;
+import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
@@ -41,6 +45,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
@@ -189,9 +195,29 @@ class UnusualServersIntegrationTests {
 		List<LeaseRequest> requests = requests();
 		assertThat(store.recheck(requests).toCompletableFuture().join())
 			.hasOnlyElementsOfType(AcquireReply.Granted.class);
-		assertThat(requests)
-			.allMatch((request) -> request.owner().equals(proxy.cli("GET", "lock:{" + request.key() + "}")));
+		assertThat(requests).allMatch((request) -> request.owner()
+			.equals(proxy.cli("EVAL", "return redis.call('GET', KEYS[1])", "1", "lock:{" + request.key() + "}")));
 		assertThat(store.renew(requests).toCompletableFuture().join()).containsOnly(RenewReply.RENEWED);
+	}
+
+	@Test
+	void nothingRestsOnAPlainReadThatAProxyMaySendToAReplica() throws IOException {
+		ShardingProxy proxy = closing(new ShardingProxy());
+		LockTemplate locks = start(proxy);
+		LockAdvisor advisor = new LockAdvisor(() -> locks);
+		advisor.setBeanFactory(new DefaultListableBeanFactory());
+		ProxyFactory factory = new ProxyFactory(new Orders());
+		factory.addAdvisor(advisor);
+		Orders orders = (Orders) factory.getProxy();
+		orders.pay();
+		assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(orders::pay);
+		assertThat(locks.throttle(LockSpec.of("sms"), Duration.ofMinutes(1))).isTrue();
+		assertThat(locks.throttle(LockSpec.of("sms"), Duration.ofMinutes(1))).isFalse();
+		LockToken token = locks.acquire(SPEC).toLockToken(Duration.ofMinutes(1));
+		assertThat(locks.store().inspect("k").toCompletableFuture().join().holder()).isNotNull();
+		locks.release(SPEC, token);
+		assertThat(locks.store().jobRecords().read("job").toCompletableFuture().join()).isNotNull();
+		assertThat(proxy.reads()).isEmpty();
 	}
 
 	@Test
@@ -263,6 +289,14 @@ class UnusualServersIntegrationTests {
 	private <T extends AutoCloseable> T closing(T resource) {
 		this.cleanup.push(resource);
 		return resource;
+	}
+
+	static class Orders {
+
+		@DistributedLock(name = "order", onceFor = "1m", waitTime = "1m")
+		void pay() {
+		}
+
 	}
 
 }
