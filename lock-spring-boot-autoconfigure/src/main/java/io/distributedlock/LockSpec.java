@@ -3,9 +3,7 @@ package io.distributedlock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 
 import org.jspecify.annotations.Nullable;
 
@@ -305,29 +303,6 @@ public final class LockSpec {
 	@InternalApi
 	public boolean isMark() {
 		return this.options.mark;
-	}
-
-	/**
-	 * Return this specification with a check that can end the wait of one caller.
-	 * @param check is called whenever the caller finds that it has to wait, and must not
-	 * block. If its stage fails with a {@link LockException}, the caller gets that
-	 * exception
-	 * @return an equal specification
-	 * @hidden
-	 */
-	@InternalApi
-	public LockSpec checkedBy(Supplier<CompletionStage<?>> check) {
-		return with((options) -> options.waitCheck = check);
-	}
-
-	/**
-	 * Return the check of {@link #checkedBy}.
-	 * @return the check, or null if there is none
-	 * @hidden
-	 */
-	@InternalApi
-	public @Nullable Supplier<CompletionStage<?>> waitCheck() {
-		return this.options.waitCheck;
 	}
 
 	/**

@@ -3,8 +3,6 @@ package io.distributedlock;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
 
 import org.jspecify.annotations.Nullable;
 
@@ -59,8 +57,6 @@ final class SpecOptions implements Cloneable {
 	boolean optional;
 
 	boolean mark;
-
-	@Nullable Supplier<CompletionStage<?>> waitCheck;
 
 	static SpecOptions named(String name) {
 		SpecOptions options = new SpecOptions();

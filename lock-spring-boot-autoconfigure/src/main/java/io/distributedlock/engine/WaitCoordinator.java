@@ -4,11 +4,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 
 import io.distributedlock.LockAlreadyHeldException;
 import io.distributedlock.LockClosedException;
@@ -324,25 +322,7 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 		if (this.queues.isClosed()) {
 			this.queues.cancel(waiter, new LockClosedException(waiter.key()));
 		}
-		if (!alone) {
-			runWaitCheck(waiter);
-		}
 		return watched;
-	}
-
-	/**
-	 * End the wait of a caller that has not got its lock at once, if its
-	 * {@link LockSpec#waitCheck() check} fails.
-	 */
-	private void runWaitCheck(Waiter waiter) {
-		Supplier<CompletionStage<?>> check = waiter.spec().waitCheck();
-		if (check != null) {
-			check.get().whenComplete((passed, failure) -> {
-				if (failure != null && Futures.unwrapAll(failure) instanceof LockException reason) {
-					this.queues.cancel(waiter, reason);
-				}
-			});
-		}
 	}
 
 	/**
@@ -409,9 +389,6 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 			this.refusals.enforceLimit(asking);
 		}
 		this.overdue.requestEndedWithoutGrant(contender);
-		if (asking != null) {
-			runWaitCheck(asking);
-		}
 	}
 
 	private void warnOfOtherPermits(Contender contender) {

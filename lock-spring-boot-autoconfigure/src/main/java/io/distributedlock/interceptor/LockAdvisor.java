@@ -170,8 +170,8 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 		this.methods = new LockedMethodRegistry(parser, usesClassProxies(factory), this.lenient,
 				() -> beanClasses(factory));
 		setAdvice(new LockInterceptor(this.methods::find, this.lockOperations, this::failureHandler,
-				() -> this.failureListeners.get(), this.scopes, jobs,
-				new Marks(this.lockOperations::obtain, this.methods::isTakenWithoutWait, factory), this.logContext));
+				() -> this.failureListeners.get(), this.scopes, jobs, new Marks(this.lockOperations::obtain, factory),
+				this.logContext));
 	}
 
 	@Override

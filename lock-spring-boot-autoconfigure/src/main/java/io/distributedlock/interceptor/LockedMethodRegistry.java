@@ -2,7 +2,6 @@ package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -19,7 +18,6 @@ import java.util.stream.Stream;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
-import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.job.JobDefinition;
 import org.apache.commons.logging.Log;
@@ -52,8 +50,6 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 	private final Map<Class<?>, Map<Method, Optional<LockedMethod>>> cache = new ConcurrentHashMap<>(256);
 
 	private final Map<Class<?>, Boolean> lockedClasses = new ConcurrentHashMap<>(256);
-
-	private final Set<String> namesWithoutWait = ConcurrentHashMap.newKeySet();
 
 	/**
 	 * Create an instance.
@@ -95,13 +91,6 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 		return locked.orElse(null);
 	}
 
-	/**
-	 * Return whether any method gives the locks of a name a wait time of zero.
-	 */
-	boolean isTakenWithoutWait(String name) {
-		return this.namesWithoutWait.contains(name);
-	}
-
 	private Optional<LockedMethod> parse(Method method, Class<?> userClass) {
 		if (ReflectionUtils.isObjectMethod(method) || !ClassUtils.isUserLevelMethod(method)) {
 			return Optional.empty();
@@ -115,13 +104,7 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 		try {
 			this.parser.checkProxyable(annotations, target, this.classProxies);
 			proxyable = true;
-			LockedMethod locked = this.parser.parse(annotations, target);
-			for (LockDefinition definition : locked.definitions()) {
-				if (Duration.ZERO.equals(definition.spec().waitTime())) {
-					this.namesWithoutWait.add(definition.spec().name());
-				}
-			}
-			return Optional.of(locked);
+			return Optional.of(this.parser.parse(annotations, target));
 		}
 		catch (InvalidLockDefinitionException ex) {
 			InvalidLockDefinitionException named = new InvalidLockDefinitionException(TargetMethod.namesOf(annotations),

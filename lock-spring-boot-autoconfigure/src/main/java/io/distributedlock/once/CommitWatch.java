@@ -27,13 +27,4 @@ public interface CommitWatch {
 	 */
 	Runnable watch(MethodInvocation invocation, OnceCall call);
 
-	/**
-	 * Return whether the current thread has a transaction, a connection or a persistence
-	 * context, on which the acquisition of a lock may act.
-	 * @return whether it has
-	 */
-	default boolean threadHasResources() {
-		return false;
-	}
-
 }

@@ -11,7 +11,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 import io.distributedlock.DuplicateCallException;
@@ -40,8 +39,8 @@ import org.springframework.util.function.SingletonSupplier;
 public final class Marks {
 
 	/**
-	 * A look without the lock only spares a duplicate its wait, so an outage must not
-	 * cost a caller much more than its wait time.
+	 * The look under the lock decides, so the one before it may fail. It must not cost a
+	 * caller in an outage much more than its wait time.
 	 */
 	private static final Duration PEEK_TIMEOUT = Duration.ofMillis(250);
 
@@ -58,8 +57,6 @@ public final class Marks {
 
 	private final Supplier<LockOperations> operations;
 
-	private final Predicate<String> takenWithoutWait;
-
 	private final SingletonSupplier<LockSettings> settings;
 
 	private final SingletonSupplier<CommitWatch> commits;
@@ -67,27 +64,15 @@ public final class Marks {
 	/**
 	 * Create the marks. No bean is used before the first call.
 	 * @param operations supplies the locks
-	 * @param takenWithoutWait tells whether a method gives the locks of a name a wait
-	 * time of zero
 	 * @param beans has the settings of the locks and the {@link CommitWatch}, if any
 	 */
-	public Marks(Supplier<LockOperations> operations, Predicate<String> takenWithoutWait, BeanFactory beans) {
+	public Marks(Supplier<LockOperations> operations, BeanFactory beans) {
 		this.operations = operations;
-		this.takenWithoutWait = takenWithoutWait;
 		this.writer = new MarkWriter(operations);
 		this.settings = SingletonSupplier
 			.of(() -> beans.getBeanProvider(LockSettings.class).getIfUnique(LockSettings::defaults));
 		this.commits = SingletonSupplier
 			.of(() -> beans.getBeanProvider(CommitWatch.class).getIfAvailable(() -> CommitWatch.NONE));
-	}
-
-	/**
-	 * Return whether other callers of a lock may give up at once if a duplicate holds it.
-	 * @param name the name of the lock
-	 * @return whether a method, or the default, has a wait time of zero
-	 */
-	public boolean hasCallersThatDoNotWait(String name) {
-		return this.takenWithoutWait.test(name) || this.settings.obtain().waitTime().isZero();
 	}
 
 	CommitWatch commits() {

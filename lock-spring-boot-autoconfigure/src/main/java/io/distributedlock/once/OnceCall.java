@@ -10,12 +10,10 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
 import io.distributedlock.once.OnceFor.Mark;
 import org.aopalliance.intercept.MethodInvocation;
-import org.jspecify.annotations.Nullable;
 
 /**
- * One call of a method with {@code onceFor}. It {@link #peek() peeks} if it has to wait
- * for its locks, {@link #check checks} when it has them, and leaves its marks if it
- * succeeds.
+ * One call of a method with {@code onceFor}. It {@link #peek() peeks} before it requests
+ * its locks, {@link #check checks} when it has them, and leaves its marks if it succeeds.
  * <p>
  * Success takes two events if the call is part of its caller's transaction: the
  * {@link #end end} of the method, and the {@link #callerCompleted commit}. They come in
@@ -36,8 +34,6 @@ public final class OnceCall {
 	private final List<Mark> marks;
 
 	private final Map<String, LockLease> leases = new HashMap<>();
-
-	private volatile @Nullable CompletableFuture<Void> peek;
 
 	/**
 	 * Whether the method has begun, and its outcome is open.
@@ -63,27 +59,12 @@ public final class OnceCall {
 	}
 
 	/**
-	 * Return whether a lock would affect more than this call if the current thread
-	 * acquired it: a transaction, the entities of the thread, or its other locks.
-	 * @return whether a duplicate must not acquire a lock on this thread
-	 */
-	public boolean mustPeekFirstOnThread() {
-		return LockLease.current().isPresent() || this.store.commits().threadHasResources();
-	}
-
-	/**
-	 * Refuse a duplicate that does not have its locks. Only the first call asks the
-	 * store.
+	 * Refuse a duplicate before it requests its locks. If it held them even for a moment,
+	 * callers that do not wait would skip their work.
 	 * @return a stage that fails only with a {@link DuplicateCallException}
 	 */
 	public CompletableFuture<Void> peek() {
-		CompletableFuture<Void> look = this.peek;
-		if (look == null) {
-			// Two threads may both get here, which only costs a request
-			look = this.store.peek(this.marks, this.start);
-			this.peek = look;
-		}
-		return look;
+		return this.store.peek(this.marks, this.start);
 	}
 
 	/**

@@ -265,11 +265,6 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	}
 
 	@Override
-	public boolean threadHasResources() {
-		return TransactionLocks.ownsResources() || !ThreadResources.all().isEmpty();
-	}
-
-	@Override
 	public boolean postponeRelease(Runnable release) {
 		return TransactionLocks.isOpen() && TransactionLocks.current().keep(release);
 	}

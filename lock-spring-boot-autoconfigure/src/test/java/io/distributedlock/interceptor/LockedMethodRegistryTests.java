@@ -47,8 +47,7 @@ class LockedMethodRegistryTests {
 		ProxyFactory factory = new ProxyFactory(new Orders());
 		factory.setProxyTargetClass(true);
 		factory.addAdvice(new LockInterceptor(methods::find, SingletonSupplier.of(this.locks), () -> null, List::of,
-				null, null, new Marks(() -> this.locks, methods::isTakenWithoutWait, new DefaultListableBeanFactory()),
-				false));
+				null, null, new Marks(() -> this.locks, new DefaultListableBeanFactory()), false));
 		Orders proxy = (Orders) factory.getProxy();
 		for (int i = 0; i < 100; i++) {
 			proxy.transfer("a", "b" + i);

@@ -74,7 +74,7 @@ class MarksIntegrationTests {
 	}
 
 	@Test
-	void callTakesFourRoundTripsAndItsMarkIsOneKey() {
+	void callTakesFiveRoundTripsAndItsMarkIsOneKey() {
 		this.orders.pay(List.of(1));
 		assertThat(this.redis.cli("KEYS", "*once.*")).isEqualTo(List.of("lock:{" + MARK + "1}"));
 		assertThat((Long) this.redis.cli("PTTL", "lock:{" + MARK + "1}")).isBetween(3_000_000L, 3_600_000L);
@@ -83,7 +83,7 @@ class MarksIntegrationTests {
 		Awaitility.await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
 			this.redis.resetStats();
 			this.orders.pay(List.of(id.incrementAndGet()));
-			assertThat(this.redis.commandCalls()).containsEntry("evalsha", 3L).containsEntry("pttl", 1L);
+			assertThat(this.redis.commandCalls()).containsEntry("evalsha", 5L).containsEntry("pttl", 2L);
 		});
 	}
 

@@ -408,7 +408,7 @@ class OnceForTests {
 	}
 
 	@Test
-	void duplicateTakesNoLockWhereThatWouldAffectOthers() throws Exception {
+	void duplicateTakesNoLock() throws Exception {
 		Flux<Integer> stream = this.orders.stream(ID, Flux.just(1));
 		stream.blockLast();
 		this.orders.pay(ID, PAID);
@@ -425,20 +425,11 @@ class OnceForTests {
 		assertDuplicate(() -> this.orders.payAll(List.of(ID, "8")));
 		assertDuplicate(() -> this.orders.send(ID, List.of()::size));
 		assertDuplicate(() -> this.orders.payFenced(ID));
-		assertThat(this.acquisitions.count).hasValue(acquisitions);
 		assertDuplicate(() -> this.orders.pay(ID, PAID));
-		assertThat(this.acquisitions.count).hasValue(acquisitions + 1);
-	}
-
-	@Test
-	void duplicateTakesNoLockThatAnotherMethodDoesNotWaitFor() {
-		Parcels parcels = proxy(new Parcels(), this.locks.operations());
-		parcels.pay(ID);
-		int acquisitions = this.acquisitions.count.get();
-		assertDuplicate(() -> parcels.pay(ID));
+		assertDuplicate(stream::blockLast);
 		assertThat(this.acquisitions.count).hasValue(acquisitions);
-		parcels.ship(ID);
-		assertThat(this.acquisitions.count).hasValue(acquisitions + 1);
+		this.orders.pay("8", PAID);
+		assertThat(this.acquisitions.count).hasValueGreaterThan(acquisitions);
 	}
 
 	@Test
@@ -777,18 +768,6 @@ class OnceForTests {
 				org.springframework.transaction.reactive.TransactionSynchronizationManager manager,
 				GenericReactiveTransaction status) {
 			return Mono.empty();
-		}
-
-	}
-
-	static class Parcels {
-
-		@DistributedLock(name = "parcel", key = "#id", onceFor = "1m")
-		void pay(String id) {
-		}
-
-		@DistributedLock(name = "parcel", key = "#id", waitTime = "0s", onContention = OnContention.SKIP)
-		void ship(String id) {
 		}
 
 	}

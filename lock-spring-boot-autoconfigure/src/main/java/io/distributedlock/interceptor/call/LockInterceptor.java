@@ -125,7 +125,7 @@ public final class LockInterceptor implements MethodInterceptor {
 		}
 		if (method.isOnce()) {
 			return run(invocation, call, new OnceSteps(this.lockOperations, new OnceCall(this.marks, call.marks()),
-					call.mustPeekFirst(this.marks), invocation, this.completions));
+					invocation, this.completions));
 		}
 		if (!method.isJob()) {
 			return run(invocation, call, this.steps);

@@ -8,9 +8,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.OnLost;
-import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ThreadBoundLease;
-import io.distributedlock.once.Marks;
 import io.distributedlock.once.OnceFor;
 
 /**
@@ -42,19 +40,6 @@ record LockedCall(LockedMethod method, List<LockSpec> specs, List<LockDefinition
 			}
 		}
 		return marks;
-	}
-
-	/**
-	 * Return whether to look for the marks before the locks are requested. Otherwise a
-	 * duplicate holds a free lock for a moment. With several locks, it would keep out the
-	 * calls for its new keys, and a fence would refuse the commit of a former holder. A
-	 * caller that does not wait would lose its work. A call that may run unlocked must
-	 * not depend on a single look.
-	 */
-	boolean mustPeekFirst(Marks marks) {
-		LockSpec first = this.specs.get(0);
-		return this.specs.size() > 1 || first.isFenced() || marks.hasCallersThatDoNotWait(first.name())
-				|| this.method.onStoreFailure() == OnStoreFailure.PROCEED_UNLOCKED;
 	}
 
 	private int indexOf(String key) {

@@ -6,7 +6,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
-import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockOperations;
@@ -27,19 +26,16 @@ final class OnceSteps extends LockInterceptor.Steps {
 
 	private final OnceCall call;
 
-	private final boolean peekFirst;
-
 	private final MethodInvocation invocation;
 
 	private final Executor completions;
 
 	private @Nullable Runnable endOfWatch;
 
-	OnceSteps(SingletonSupplier<LockOperations> lockOperations, OnceCall call, boolean peekFirst,
-			MethodInvocation invocation, Executor completions) {
+	OnceSteps(SingletonSupplier<LockOperations> lockOperations, OnceCall call, MethodInvocation invocation,
+			Executor completions) {
 		super(lockOperations);
 		this.call = call;
-		this.peekFirst = peekFirst;
 		this.invocation = invocation;
 		this.completions = completions;
 	}
@@ -47,7 +43,8 @@ final class OnceSteps extends LockInterceptor.Steps {
 	@Override
 	List<LockLease> begin(LockedSection section, List<LockSpec> specs) {
 		LockThreads.refuseToBlock(specs.get(0).key(), "Let the @DistributedLock method return a Mono or Flux.");
-		List<LockLease> leases = acquire(section, specs);
+		await(this.call.peek());
+		List<LockLease> leases = super.begin(section, specs);
 		if (leases.isEmpty()) {
 			return leases;
 		}
@@ -62,21 +59,6 @@ final class OnceSteps extends LockInterceptor.Steps {
 				.map(ThreadBoundLease::discardAsync)
 				.toList()
 				.forEach((release) -> release.toCompletableFuture().join());
-			throw ex;
-		}
-	}
-
-	private List<LockLease> acquire(LockedSection section, List<LockSpec> specs) {
-		if (this.peekFirst || this.call.mustPeekFirstOnThread()) {
-			await(this.call.peek());
-			return super.begin(section, specs);
-		}
-		try {
-			return super.begin(section, List.of(specs.get(0).checkedBy(this.call::peek)));
-		}
-		catch (LockException ex) {
-			// A duplicate must not be told to try again
-			await(this.call.peek());
 			throw ex;
 		}
 	}

@@ -1,6 +1,5 @@
 package io.distributedlock.interceptor.call;
 
-import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -61,15 +60,10 @@ record PublisherExecution(SingletonSupplier<LockOperations> lockOperations, Fail
 	private Flux<Object> once(MethodInvocation invocation, LockedCall call, ContextView context) {
 		OnceCall once = new OnceCall(this.marks, call.marks());
 		Function<LockException, Publisher<Object>> refuse = (reason) -> refuse(reason, invocation, call);
-		// A scope would keep the lock of a duplicate until its end
-		boolean peekFirst = call.mustPeekFirst(this.marks) || SubscriptionLocks.areIn(context)
-				|| (this.scopes != null && this.scopes.find(context) != null);
-		LockedCall checked = peekFirst ? call
-				: new LockedCall(call.method(), List.of(call.specs().get(0).checkedBy(once::peek)), call.definitions());
-		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, checked, context)), (locks) -> {
+		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, call, context)), (locks) -> {
 			LockException reason = locks.reason();
 			if (reason != null) {
-				return after(once::peek, Flux.defer(() -> refuse.apply(reason)), refuse);
+				return refuse.apply(reason);
 			}
 			Flux<Object> body = Flux.defer(() -> {
 				once.begin();
@@ -85,7 +79,7 @@ record PublisherExecution(SingletonSupplier<LockOperations> lockOperations, Fail
 		}, (locks) -> releaseAfter(() -> once.end(true), locks),
 				(locks, failure) -> releaseAfter(() -> once.end(false), locks),
 				(locks) -> releaseAfter(once::cancelled, locks));
-		return peekFirst ? after(once::peek, locked, refuse) : locked;
+		return after(once::peek, locked, refuse);
 	}
 
 	private static Mono<?> releaseAfter(Supplier<CompletableFuture<?>> last, SubscriptionLocks locks) {

@@ -104,16 +104,9 @@ final class SubscriptionLocks {
 	 */
 	static Mono<SubscriptionLocks> acquire(LockOperations operations, LockedCall call, ContextView context,
 			@Nullable SubscriptionScope scope, boolean keep, SubscriptionScope.@Nullable InnerScopes innerScopes) {
-		Map<String, ReactiveHold> outer = areIn(context) ? context.get(CONTEXT_KEY) : Map.of();
+		Map<String, ReactiveHold> outer = context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
 		return Mono
 			.create((sink) -> new SubscriptionLocks(operations, call, outer, scope, keep, innerScopes).acquire(sink));
-	}
-
-	/**
-	 * Return whether an outer subscription holds locks.
-	 */
-	static boolean areIn(ContextView context) {
-		return context.hasKey(CONTEXT_KEY);
 	}
 
 	private void acquire(MonoSink<SubscriptionLocks> sink) {
