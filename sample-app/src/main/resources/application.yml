@@ -48,7 +48,7 @@ sample:
   thinking-time: 20ms
   stocktaking-time: 15s
   report-time: 2s
-  # When the scheduled job runs
-  check-cron: 0 0 5 * * *
+  # When the scheduled job runs besides 05:00. A dash means never
+  check-cron: "-"
   # How often the page looks at the locks
   refresh-time: 500ms

@@ -334,6 +334,38 @@ async function release(key) {
   }
 }
 
+// A double click
+
+/** Resolves to how often the order has been charged, or to 0 if this click was refused as a duplicate. */
+async function clickPay(orderId, once) {
+  try {
+    return (await send('POST', `orders/${orderId}/checkout?once=${once}`)).charges;
+  }
+  catch (error) {
+    if (error.status === 409) {
+      return 0;
+    }
+    throw error;
+  }
+}
+
+byId('double-click').addEventListener('click', () => whileBusy([byId('double-click')], async () => {
+  for (const once of [false, true]) {
+    const result = byId(once ? 'once' : 'twice');
+    const orderId = crypto.randomUUID().slice(0, 8);
+    try {
+      const clicks = await Promise.all([clickPay(orderId, once), clickPay(orderId, once)]);
+      const charges = Math.max(...clicks);
+      const refused = clicks.filter((click) => click === 0).length;
+      showResult(result, (charges === 1) ? 'good' : 'bad', ['Not charged', 'Charged once', 'Charged twice'][charges],
+        `order ${orderId} · ${clicks.length} requests · ${refused} refused`);
+    }
+    catch (error) {
+      showResult(result, 'bad', 'A request failed', reason(error));
+    }
+  }
+}));
+
 // Scheduled jobs, read again with each event of the feed
 
 const dateAndTime = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit',

@@ -1,5 +1,6 @@
 /**
- * Orders, each paid once.
+ * Orders, and two ways to pay each of them once: a check under the lock, and
+ * {@code onceFor}.
  */
 @NullMarked
 package io.distributedlock.sample.order;

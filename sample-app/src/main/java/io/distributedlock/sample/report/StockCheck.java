@@ -20,7 +20,8 @@ import org.springframework.stereotype.Service;
 public class StockCheck {
 
 	/**
-	 * The name of the job and its lock.
+	 * The name of the job and its lock. The annotation repeats it, so that the code on
+	 * the page can be copied.
 	 */
 	public static final String NAME = "stock-check";
 
@@ -36,7 +37,8 @@ public class StockCheck {
 	}
 
 	@Scheduled(cron = "${sample.check-cron}")
-	@ScheduledLock(name = NAME)
+	@Scheduled(cron = "0 0 5 * * *")
+	@ScheduledLock(name = "stock-check")
 	void run() {
 		LockSupport.parkNanos(this.nanos);
 		logger.info("Checked the stock: %d units".formatted(this.stock.summarize().getSum()));

@@ -1,5 +1,6 @@
 package io.distributedlock.sample.web;
 
+import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InvalidLockKeyException;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockLostException;
@@ -44,8 +45,9 @@ import org.springframework.web.bind.annotation.RestControllerAdvice;
  * </tr>
  * </table>
  * A 409 Conflict never means that a lock was busy for too long. It means that the method
- * ran and refused, was skipped, or lost its lock before its end. The messages of the
- * exceptions name hosts and processes, so they go to the log and not to the client.
+ * ran and refused, was skipped, was a duplicate, or lost its lock before its end. The
+ * messages of the exceptions name hosts and processes, so they go to the log and not to
+ * the client.
  */
 @RestControllerAdvice
 class LockProblemHandler {
@@ -57,6 +59,13 @@ class LockProblemHandler {
 		logger.info(ex.getMessage());
 		return retryAfter(1, HttpStatus.LOCKED,
 				"Another request is working on '%s'. Nothing was changed, try again.".formatted(ex.getKey()));
+	}
+
+	@ExceptionHandler
+	ProblemDetail duplicate(DuplicateCallException ex) {
+		logger.info(ex.getMessage());
+		return ProblemDetail.forStatusAndDetail(HttpStatus.CONFLICT,
+				"The same request has just succeeded. Do not send it again.");
 	}
 
 	@ExceptionHandler({ LockStoreUnavailableException.class, LockClosedException.class,

@@ -172,6 +172,25 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@Test
+	void doubleClickIsChargedTwiceWithoutOnceForAndOnceWithIt() {
+		WebElement button = browser.findElement(By.id("double-click"));
+		// The second round comes within the period of onceFor, and must use a new order
+		for (int round = 0; round < 2; round++) {
+			String before = text("once");
+			button.click();
+			await().until(() -> !text("once").equals(before));
+			assertThat(text("twice")).contains("Charged twice", "0 refused");
+			assertThat(text("once")).contains("Charged once", "1 refused");
+		}
+		assertThat(this.redis.opsForValue().multiGet(this.redis.keys("charges:*"))).containsExactlyInAnyOrder("2", "1",
+				"2", "1");
+		assertThat(browser.manage().logs().get(LogType.BROWSER).getAll()).extracting(LogEntry::getMessage)
+			.allMatch((message) -> message.contains("once=true") && message.contains("409"));
+		hold("other");
+		await().until(this::keys, List.of("other")::equals);
+	}
+
+	@Test
 	void showsTheLeader() {
 		await().until(() -> text("leader"),
 				("sample-app, this instance, pid " + ProcessHandle.current().pid())::equals);

@@ -33,4 +33,11 @@ class PageSourceTests {
 				.allMatch((quote) -> sources.indexOf(quote) >= 0));
 	}
 
+	@Test
+	void quotesNeedNoPropertyOrConstantOfTheSample() throws IOException {
+		String page = Files.readString(Path.of("src/main/resources/static/index.html"));
+		assertThat(QUOTE.matcher(page).results().map((quote) -> quote.group(1))).isNotEmpty()
+			.allSatisfy((quote) -> assertThat(quote).doesNotContain("${").doesNotContainPattern("= [A-Z_]+\\b"));
+	}
+
 }

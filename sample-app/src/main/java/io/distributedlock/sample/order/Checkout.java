@@ -1,0 +1,43 @@
+package io.distributedlock.sample.order;
+
+import java.time.Duration;
+import java.util.Objects;
+
+import io.distributedlock.DistributedLock;
+
+import org.springframework.data.redis.core.StringRedisTemplate;
+import org.springframework.stereotype.Service;
+
+/**
+ * Charges a customer for an order. Unlike {@link OrderService}, it does not check whether
+ * the order is paid, so only {@code onceFor} stops a double click. Both methods return
+ * how often the order has been charged.
+ */
+@Service
+class Checkout {
+
+	private final StringRedisTemplate redis;
+
+	Checkout(StringRedisTemplate redis) {
+		this.redis = redis;
+	}
+
+	@DistributedLock(name = "checkout", key = "#orderId")
+	long pay(String orderId) {
+		return charge(orderId);
+	}
+
+	@DistributedLock(name = "checkout", key = "#orderId", onceFor = "10s")
+	long payOnce(String orderId) {
+		return charge(orderId);
+	}
+
+	private long charge(String orderId) {
+		String key = "charges:" + orderId;
+		long charges = Objects.requireNonNull(this.redis.opsForValue().increment(key));
+		// The page makes up a new order each time, so old counts must not pile up
+		this.redis.expire(key, Duration.ofHours(1));
+		return charges;
+	}
+
+}
