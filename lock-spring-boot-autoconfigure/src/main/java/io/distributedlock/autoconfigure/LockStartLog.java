@@ -49,7 +49,7 @@ final class LockStartLog implements ApplicationListener<ContextRefreshedEvent> {
 		}
 		for (LockTemplate locks : this.context.getBeansOfType(LockTemplate.class, false, false).values()) {
 			if (locks.isRunning()) {
-				logger.info("Locks use the store '%s'%s, ttl %s".formatted(locks.store().mode(), this.location,
+				logger.info("Locks use the store '%s'%s, default ttl %s".formatted(locks.store().mode(), this.location,
 						DurationFormatterUtils.print(locks.defaultTtl(), DurationFormat.Style.COMPOSITE)));
 				// Redlock checks each node when it connects
 				if ("redis".equals(locks.store().mode())) {

@@ -43,9 +43,9 @@ class LockStartLogIntegrationTests {
 			.withPropertyValues("distributed-lock.key-prefix=shop:", "distributed-lock.ttl=90s",
 					"spring.data.redis.database=3")
 			.run((context) -> awaitEvictionWarning(output));
-		assertThat(output)
-			.containsOnlyOnce("Locks use the store 'redis' at 127.0.0.1:%d, database 3, key prefix 'shop:', ttl 1m30s"
-				.formatted(this.redis.port()));
+		assertThat(output).containsOnlyOnce(
+				"Locks use the store 'redis' at 127.0.0.1:%d, database 3, key prefix 'shop:', default ttl 1m30s"
+					.formatted(this.redis.port()));
 	}
 
 	@Test
@@ -69,7 +69,8 @@ class LockStartLogIntegrationTests {
 					"distributed-lock.redlock.nodes="
 							+ addresses.stream().map("redis://locks:secret@"::concat).collect(Collectors.joining(",")))
 				.run((context) -> assertThat(output)
-					.contains("Locks use the store 'redlock' at %s, key prefix 'lock:', ttl 30s".formatted(addresses))
+					.contains("Locks use the store 'redlock' at %s, key prefix 'lock:', default ttl 30s"
+						.formatted(addresses))
 					.doesNotContain("secret"));
 		}
 	}
