@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.memory.MemoryLockStore;
 
@@ -95,8 +96,10 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	public void stop() {
 		this.running = false;
 		ConfigurableListableBeanFactory beans = this.context.getBeanFactory();
-		// The jobs outlast the locks, in order to report what the stop has left out
+		// The jobs and the advisor outlast the locks, to report what the stop has given
+		// up
 		Set<String> needed = new HashSet<>(List.of(beans.getBeanNamesForType(JobRegistry.class, false, false)));
+		needed.addAll(List.of(beans.getBeanNamesForType(LockAdvisor.class, false, false)));
 		this.destroyedLast.forEach((template) -> addWithDependencies(template, needed));
 		String[] names = beans.getSingletonNames();
 		for (String template : this.destroyedLast) {

@@ -27,6 +27,7 @@ import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
 import org.springframework.aop.support.AbstractBeanFactoryPointcutAdvisor;
 import org.springframework.beans.BeansException;
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.beans.factory.config.EmbeddedValueResolver;
@@ -44,7 +45,7 @@ import org.springframework.util.function.SingletonSupplier;
  * @hidden
  */
 @InternalApi
-public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
+public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor implements DisposableBean {
 
 	/**
 	 * The default order. It is outside transactions and caches, which have the lowest
@@ -74,6 +75,8 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 	private transient @Nullable LockedMethodRegistry methods;
 
 	private transient @Nullable LockOverrideRegistry overrides;
+
+	private transient @Nullable Marks marks;
 
 	/**
 	 * Create an advisor.
@@ -169,9 +172,16 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor {
 				this.overrides, this.maxTtl, jobs);
 		this.methods = new LockedMethodRegistry(parser, usesClassProxies(factory), this.lenient,
 				() -> beanClasses(factory));
+		this.marks = new Marks(this.lockOperations::obtain, factory);
 		setAdvice(new LockInterceptor(this.methods::find, this.lockOperations, this::failureHandler,
-				() -> this.failureListeners.get(), this.scopes, jobs, new Marks(this.lockOperations::obtain, factory),
-				this.logContext));
+				() -> this.failureListeners.get(), this.scopes, jobs, this.marks, this.logContext));
+	}
+
+	@Override
+	public void destroy() {
+		if (this.marks != null) {
+			this.marks.close();
+		}
 	}
 
 	@Override

@@ -8,8 +8,10 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
+import io.distributedlock.LockClosedException;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
@@ -35,14 +37,18 @@ final class MarkWriter {
 	// Applications may have set the level of this logger
 	private static final Log logger = LogFactory.getLog(Marks.class);
 
+	private static final String STOPPED = "the application stopped before the store had confirmed it";
+
 	private static final long FIRST_PAUSE = Duration.ofMillis(50).toNanos();
 
 	private static final long MAX_PAUSE = Duration.ofMillis(250).toNanos();
 
 	/**
-	 * The keys of the marks that are neither stored nor given up.
+	 * The marks that are neither stored nor given up, by their keys.
 	 */
-	private final Set<String> pending = ConcurrentHashMap.newKeySet();
+	private final Map<String, Mark> pending = new ConcurrentHashMap<>();
+
+	private volatile Set<Mark> reportedAtClose = Set.of();
 
 	private final Warnings warnings = new Warnings();
 
@@ -53,7 +59,7 @@ final class MarkWriter {
 	}
 
 	boolean isPending(Mark mark) {
-		return this.pending.contains(mark.spec().key());
+		return this.pending.containsKey(mark.spec().key());
 	}
 
 	/**
@@ -64,7 +70,7 @@ final class MarkWriter {
 	 */
 	CompletableFuture<Void> write(List<Mark> marks, Map<String, LockLease> leases) {
 		long start = System.nanoTime();
-		marks.forEach((mark) -> this.pending.add(mark.spec().key()));
+		marks.forEach((mark) -> this.pending.put(mark.spec().key(), mark));
 		return attempt(marks).exceptionallyCompose((failure) -> {
 			CompletableFuture<Void> end = new CompletableFuture<>();
 			boolean held = true;
@@ -114,10 +120,39 @@ final class MarkWriter {
 	}
 
 	private void giveUp(Mark mark, Throwable failure) {
+		// The mark is pending until the warning is out, so that a close cannot miss it
+		if (!this.reportedAtClose.contains(mark)) {
+			warn(mark, cause(Futures.unwrapAll(failure)));
+		}
 		this.pending.remove(mark.spec().key());
+	}
+
+	/**
+	 * Return why a mark was not stored. The message of an outage would not do: it is
+	 * written for a caller that has waited for a lock.
+	 */
+	private static String cause(Throwable failure) {
+		if (failure instanceof LockStoreUnavailableException) {
+			return Futures.reason(Objects.requireNonNullElseGet(failure.getCause(), TimeoutException::new));
+		}
+		return (failure instanceof LockClosedException) ? STOPPED : Futures.reason(failure);
+	}
+
+	/**
+	 * Log the marks that are pending, and the warnings that await their summary, because
+	 * the JVM may end before the next attempt. The attempts go on, as the locks may
+	 * belong to a parent context that still runs.
+	 */
+	void close() {
+		this.reportedAtClose = Set.copyOf(this.pending.values());
+		this.reportedAtClose.forEach((mark) -> warn(mark, STOPPED));
+		this.warnings.summarize();
+	}
+
+	private void warn(Mark mark, String cause) {
 		this.warnings.warn(logger,
 				"%s has succeeded for lock '%s', but that could not be stored, so a duplicate may run: %s"
-					.formatted(mark.method(), LockException.printable(mark.lock().key()), Futures.reason(failure)),
+					.formatted(mark.method(), LockException.printable(mark.lock().key()), cause),
 				mark.method());
 	}
 

@@ -75,6 +75,13 @@ public final class Marks {
 			.of(() -> beans.getBeanProvider(CommitWatch.class).getIfAvailable(() -> CommitWatch.NONE));
 	}
 
+	/**
+	 * Log the successes that are not stored, when the application context closes.
+	 */
+	public void close() {
+		this.writer.close();
+	}
+
 	CommitWatch commits() {
 		return this.commits.obtain();
 	}

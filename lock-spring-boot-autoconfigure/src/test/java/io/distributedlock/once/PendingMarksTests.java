@@ -7,6 +7,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
@@ -19,6 +20,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.ReleaseMode;
@@ -47,6 +49,8 @@ import reactor.core.publisher.Mono;
 
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -203,6 +207,60 @@ class PendingMarksTests {
 	}
 
 	@Test
+	void closingContextLogsTheMarksThatAreNotStored() {
+		this.store.failing = MARKS;
+		contextRunner().withBean(LockStore.class, () -> this.store).run((context) -> {
+			IntStream.range(0, 3).forEach(context.getBean(Orders.class)::pay);
+			context.close();
+			assertThat(givenUp())
+				.allMatch((message) -> message.contains("a duplicate may run: the application stopped"))
+				.anyMatch((message) -> message.contains("more like this"));
+		});
+	}
+
+	@Test
+	void closingContextLogsTheWarningsThatAwaitTheirSummary() {
+		this.store.failure = new LockStoreException("NOPERM", null);
+		this.store.failing = MARKS;
+		contextRunner().withBean(LockStore.class, () -> this.store).run((context) -> {
+			context.getBean(Orders.class).pay(6);
+			context.getBean(Orders.class).pay(7);
+		});
+		assertThat(givenUp()).satisfiesExactly((first) -> assertThat(first).contains("order::6"),
+				(second) -> assertThat(second).contains("order::7"));
+	}
+
+	@Test
+	void closeLogsAPendingMarkAtOnceButLeavesItToLocksThatStillRun() {
+		LockAdvisor advisor = new LockAdvisor(() -> this.here);
+		this.store.failing = MARKS;
+		proxy(advisor).pay(7);
+		advisor.destroy();
+		assertThat(givenUp()).singleElement().asString().contains(LOCK, "a duplicate may run");
+		recover();
+		assertDuplicate(() -> this.otherInstance.pay(7));
+	}
+
+	@Test
+	void closingContextIsSilentOfAMarkThatIsStoredWhileItWaits() {
+		this.store.failing = MARKS;
+		// The locks on a store of this class stop only after the other beans
+		LockStore memoryThatFails = mock(MemoryLockStore.class, AdditionalAnswers.delegatesTo(this.store));
+		contextRunner().withBean(LockStore.class, () -> memoryThatFails)
+			.withPropertyValues("spring.lifecycle.timeout-per-shutdown-phase=1m")
+			.run((context) -> {
+				context.getBean(Orders.class).pay(7);
+				CompletableFuture<Void> closed = CompletableFuture.runAsync(context::close,
+						(task) -> new Thread(task).start());
+				await().until(
+						() -> this.log.messages().stream().anyMatch((message) -> message.startsWith("Waiting up to")));
+				recover();
+				closed.join();
+			});
+		assertThat(givenUp()).isEmpty();
+	}
+
+	@Test
 	void refusalEndsTheAttemptsAtOnce() {
 		this.store.failure = new LockStoreException("NOPERM", null);
 		this.store.failing = MARKS;
@@ -226,6 +284,7 @@ class PendingMarksTests {
 		}
 		await().atMost(Duration.ofSeconds(20)).until(() -> givenUp().size() == 1);
 		assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofSeconds(1));
+		assertThat(givenUp().get(0)).endsWith("a duplicate may run: OOM");
 		await().until(() -> !isHeld(LOCK));
 	}
 
@@ -301,6 +360,14 @@ class PendingMarksTests {
 		return Awaitility.await().pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(30));
 	}
 
+	private static ApplicationContextRunner contextRunner() {
+		return new ApplicationContextRunner()
+			.withConfiguration(AutoConfigurations.of(DistributedLockAutoConfiguration.class))
+			.withPropertyValues("spring.lifecycle.timeout-per-shutdown-phase=10ms", "distributed-lock.ttl=5m",
+					"distributed-lock.response-timeout=50ms", "distributed-lock.release-timeout=50ms")
+			.withBean(Orders.class);
+	}
+
 	private static LockTemplate started(LockStore store) {
 		LockTemplate template = new LockTemplate(store, new LockSettings("test", Duration.ofMinutes(5), Duration.ZERO,
 				true, ReleaseMode.SYNC, Duration.ofMillis(50), Duration.ofMillis(50), 32));
@@ -309,7 +376,10 @@ class PendingMarksTests {
 	}
 
 	private static Orders proxy(LockOperations locks) {
-		LockAdvisor advisor = new LockAdvisor(() -> locks);
+		return proxy(new LockAdvisor(() -> locks));
+	}
+
+	private static Orders proxy(LockAdvisor advisor) {
 		advisor.setBeanFactory(new DefaultListableBeanFactory());
 		ProxyFactory factory = new ProxyFactory(new Orders());
 		factory.addAdvisor(advisor);
