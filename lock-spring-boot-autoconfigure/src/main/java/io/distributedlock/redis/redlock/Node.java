@@ -404,13 +404,13 @@ final class Node {
 	 * @return a stage that ends when the time is known
 	 */
 	CompletionStage<Void> readClock(NodeConnection current) {
-		long wallMicros = this.wallClock.micros();
 		long askedAt = System.nanoTime();
+		long wallMicros = this.wallClock.micros();
 		return current.time().thenAccept((time) -> {
 			long half = (System.nanoTime() - askedAt) / 2;
 			long seconds = Long.parseLong(Replies.text(time.get(0)));
 			long nodeMicros = 1_000_000 * seconds + Long.parseLong(Replies.text(time.get(1)));
-			checkSkew(Duration.of(nodeMicros - wallMicros - half / 1000, ChronoUnit.MICROS));
+			checkSkew(Duration.of(nodeMicros - wallMicros - half / 1000, ChronoUnit.MICROS), half);
 			this.quorum.timeReceived(this, nodeMicros - (askedAt + half) / 1000);
 		});
 	}
@@ -418,10 +418,15 @@ final class Node {
 	/**
 	 * Warn if the clocks differ too much. If such a clock is set while leases run, they
 	 * end too early or too late.
+	 * @param error by how many nanoseconds the reading may be wrong. If that can explain
+	 * the excess, as after a pause, the reading is ignored
 	 */
-	private void checkSkew(Duration skew) {
-		this.clockSkew = skew;
+	private void checkSkew(Duration skew, long error) {
 		boolean exceeded = skew.abs().compareTo(this.settings.maxClockSkew()) > 0;
+		if (exceeded && skew.abs().minusNanos(error).compareTo(this.settings.maxClockSkew()) <= 0) {
+			return;
+		}
+		this.clockSkew = skew;
 		if (exceeded && !this.warnedOfSkew) {
 			logger.warn("The clock of Redlock node %s is %d ms %s that of this machine. Synchronize the clocks."
 				.formatted(address(), skew.abs().toMillis(), skew.isNegative() ? "behind" : "ahead of"));
