@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockException;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.ReleaseMode;
@@ -55,7 +56,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 @Timeout(120)
 class OnceFaultsIntegrationTests {
 
-	private static final List<String> REQUESTS = List.of("lock", "look", "mark", "release");
+	private static final List<String> REQUESTS = List.of("peek", "lock", "look", "mark", "release");
 
 	private static final AtomicInteger ids = new AtomicInteger();
 
@@ -106,6 +107,20 @@ class OnceFaultsIntegrationTests {
 			this.healthy.pay(id, runs);
 			assertThat(runs).hasValue(1);
 			assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> this.healthy.pay(id, runs));
+		}
+
+		@Test
+		void markOfAnEarlierReleaseIsNotOverlookedWhileTheNodeThatDecidesIsAway() {
+			String id = "id-" + ids.incrementAndGet();
+			String mark = "lock:{once.io.distributedlock.once.OnceFaultsIntegrationTests-Orders.pay::order::%s}"
+				.formatted(id);
+			AtomicInteger runs = new AtomicInteger();
+			this.servers.get(0).cli("SET", mark, "shop@host/1:random#1", "PX", "120000");
+			this.proxies.get(2).cutWhen((request) -> true);
+			await().untilAsserted(() -> assertThatExceptionOfType(LockStoreUnavailableException.class)
+				.isThrownBy(() -> this.disturbed.pay(id, runs))
+				.withMessageContaining("2 of 3 nodes replied"));
+			assertThat(runs).hasValue(0);
 		}
 
 	}

@@ -3,8 +3,10 @@ package io.distributedlock.redis.redlock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
@@ -13,8 +15,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Asks all nodes for the state of a lock. The holder is the owner that holds the lock on
- * a majority. The request fails if the nodes that have not replied could give an owner
- * that majority.
+ * a majority. The nodes that have not replied might give an owner that majority, but most
+ * such owners are only on their way in or out. So the request fails only if that owner is
+ * one that must not be overlooked, such as a lock token.
  * <p>
  * A mark, which records that a call has succeeded, is treated differently. It is written
  * only after the success, so one node that has it is proof enough. It counts as gone only
@@ -32,18 +35,21 @@ final class Inspection extends Ballot<LockState> {
 
 	private final boolean thorough;
 
+	private final Predicate<String> essential;
+
 	private final CompletableFuture<LockState> result = new CompletableFuture<>();
 
 	/**
 	 * Create an inspection.
 	 * @param thorough whether to wait for the replies of all nodes until the time is up,
-	 * even if some of them decide. Such an inspection serves a list, which leaves out a
-	 * lock that is in doubt
+	 * even if some of them decide. Such an inspection serves a list
+	 * @param essential tells the owners that must not be overlooked
 	 */
-	Inspection(Quorum quorum, String key, boolean thorough) {
+	Inspection(Quorum quorum, String key, boolean thorough, Predicate<String> essential) {
 		super(quorum, quorum.voters());
 		this.key = key;
 		this.thorough = thorough;
+		this.essential = essential;
 	}
 
 	/**
@@ -76,12 +82,15 @@ final class Inspection extends Ballot<LockState> {
 	}
 
 	/**
-	 * Return whether no owner can have a majority, whatever the other nodes would reply.
+	 * Return the essential owners that may have a majority, depending on the nodes that
+	 * have not replied. There are none unless a majority has replied.
 	 */
-	private boolean hasNoHolder() {
-		return replyCount() >= majority() && replies().map(LockState::holder)
-			.allMatch((holder) -> holder == null
-					|| quorum().isImpossibleWithout(replyCount() - remaining(holder).size()));
+	List<String> ownersInDoubt() {
+		return replies().map(LockState::holder)
+			.filter((holder) -> holder != null && replyCount() >= majority() && this.essential.test(holder)
+					&& !quorum().isImpossibleWithout(replyCount() - remaining(holder).size()))
+			.map(Objects::requireNonNull)
+			.toList();
 	}
 
 	private @Nullable LockState anyMark() {
@@ -150,7 +159,7 @@ final class Inspection extends Ballot<LockState> {
 		if (held != null) {
 			this.result.complete(held);
 		}
-		else if (this.thorough ? replyCount() >= majority() : hasNoHolder()) {
+		else if (replyCount() >= majority() && ownersInDoubt().isEmpty()) {
 			LockState queue = longestQueue();
 			this.result.complete(new LockState(this.key, null, null, Duration.ZERO, latestToken(), queue.waiters(),
 					queue.waiting()));

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -31,6 +32,7 @@ import io.distributedlock.store.NoteStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.store.StoreStatus;
+import io.distributedlock.store.TokenOwner;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -268,8 +270,32 @@ public final class RedlockLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
+		return inspect(key, (owner) -> TokenOwner.parse(owner) != null);
+	}
+
+	/**
+	 * {@inheritDoc}
+	 * @hidden
+	 */
+	@InternalApi
+	@Override
+	public CompletionStage<Optional<Duration>> timeLeft(String key) {
+		// Any owner may be a mark, because those of earlier releases have no suffix
+		return inspect(key, (owner) -> true)
+			.thenApply((state) -> (state.holder() != null) ? Optional.of(state.remaining()) : Optional.empty());
+	}
+
+	/**
+	 * Inspect a lock, and look again if an essential owner is in doubt. An owner that was
+	 * only on its way in or out is no longer in doubt by then.
+	 */
+	private CompletionStage<LockState> inspect(String key, Predicate<String> essential) {
 		Quorum quorum = running();
-		return new Inspection(quorum, key, false).start(quorum.scripts().keys().lock(key));
+		byte[] lock = quorum.scripts().keys().lock(key);
+		Inspection first = new Inspection(quorum, key, false, essential);
+		return first.start(lock)
+			.exceptionallyCompose((failure) -> first.ownersInDoubt().isEmpty() ? CompletableFuture.failedStage(failure)
+					: new Inspection(quorum, key, false, first.ownersInDoubt()::contains).start(lock));
 	}
 
 	@Override

@@ -35,7 +35,7 @@ final class RedlockScan implements KeyScan.Nodes {
 	 * @return its state, without a holder if the lock was reported for an earlier node
 	 */
 	private CompletionStage<LockState> inspect(KeyScan.Found found) {
-		Inspection inspection = new Inspection(this.quorum, found.key(), true);
+		Inspection inspection = new Inspection(this.quorum, found.key(), true, (owner) -> false);
 		return inspection.start(found.lock()).thenApply((state) -> {
 			String holder = state.holder();
 			boolean first = holder != null && inspection.nodesWith(holder)

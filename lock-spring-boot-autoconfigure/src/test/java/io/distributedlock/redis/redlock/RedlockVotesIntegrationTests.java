@@ -14,6 +14,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 
 import io.distributedlock.InvalidLockStoreException;
+import io.distributedlock.InvalidLockTokenException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
@@ -29,6 +30,7 @@ import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.OwnLog;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.Turns;
 import io.lettuce.core.SslOptions;
@@ -118,6 +120,40 @@ class RedlockVotesIntegrationTests {
 		}
 	}
 
+	@Test
+	void voteInTransitIsNoOutageWhileANodeIsAway() {
+		LockTemplate locks = RedlockServers.template(this.nodes.proxiedStore(RedlockServers.settings()));
+		try {
+			LockToken token = locks.acquire(SPEC).toLockToken(Duration.ofMinutes(1));
+			awaitLockTokenOnAllNodes();
+			this.nodes.all().forEach((node) -> node.cli("DEL", "lock:{k}"));
+			this.nodes.server(0).cli("SET", "lock:{k}", REQUEST.owner());
+			this.nodes.proxy(2).cutWhen((request) -> true);
+			assertThat(await(this.store.inspect("k")).holder()).isNull();
+			assertThatExceptionOfType(InvalidLockTokenException.class)
+				.isThrownBy(() -> locks.execute(SPEC, token, LockLease::key));
+		}
+		finally {
+			locks.stop();
+		}
+	}
+
+	@Test
+	void lockTokenInTransitIsNoOutageWhileANodeIsAway() {
+		// This loads the script on all nodes, so that each look is one request
+		this.nodes.all().forEach((node) -> node.cli("SET", "lock:{k}", REQUEST.owner()));
+		await(this.store.scan(null, 10));
+		this.nodes.server(0).cli("SET", "lock:{k}", "test@host/1:token#%s.1..".formatted("h".repeat(43)));
+		this.nodes.server(1).cli("DEL", "lock:{k}");
+		this.nodes.proxy(2).cutWhen((request) -> true);
+		// The proxy tests its rules before it passes a request on
+		this.nodes.proxy(0).cutWhen(FaultProxy.nth(2, (request) -> request.contains("lock:{k}")).and((request) -> {
+			this.nodes.server(0).cli("DEL", "lock:{k}");
+			return false;
+		}));
+		assertThat(await(this.store.inspect("k")).holder()).isNull();
+	}
+
 	/**
 	 * The first node has missed an extension from 10 to 40 seconds, and the last one
 	 * hangs. The lease of the use is longer, so the use ends by setting the expiry.
@@ -177,6 +213,25 @@ class RedlockVotesIntegrationTests {
 		// A withdrawal would be ahead of this request on the connection
 		await(this.store.scan(null, 10));
 		assertThat(this.nodes.server(0).cli("GET", "lock:{k}")).isEqualTo(mark.owner());
+	}
+
+	@Test
+	void lateReadingOfAClockCausesNoWarning() {
+		for (int i = 0; i < 3; i++) {
+			this.nodes.proxy(i).delayReplyWhen((request) -> request.startsWith("TIME"), DELAY);
+		}
+		Duration maxClockSkew = DELAY.dividedBy(6);
+		RedlockLockStore late = this.nodes.proxiedStore(new RedlockSettings("lock:", null, Duration.ofSeconds(2),
+				Duration.ofMinutes(2), true, Duration.ofSeconds(60), maxClockSkew));
+		try (OwnLog log = new OwnLog()) {
+			await(late.start("late@host/1:random", new NoWaiters()));
+			assertThat(log.warnings()).noneMatch((message) -> message.contains("Synchronize the clocks"));
+			assertThat(await(late.status()).warnings())
+				.noneMatch((message) -> message.contains("Synchronize the clocks"));
+		}
+		finally {
+			late.stop();
+		}
 	}
 
 	/**
