@@ -114,7 +114,7 @@ public final class KeyText {
 		return value;
 	}
 
-	private static boolean isValueClass(Object value) {
+	static boolean isValueClass(Object value) {
 		return !isPlain(value.getClass()) && KotlinDetector.isInlineClass(value.getClass());
 	}
 

@@ -1,6 +1,8 @@
 package io.distributedlock;
 
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -140,6 +142,7 @@ public final class LockSpec {
 		SpecOptions options = SpecOptions.named(checkName(KeySyntax.checkKey(name)));
 		LockSpec spec = new LockSpec(options.prefix + KeySyntax.checkKey(KeyParts.join(name, key)), options);
 		@Nullable Object[] contents = KeyParts.unboxAll(name, key);
+		ValueClassKeys.check(spec, ":", Arrays.asList(key));
 		return (contents != key) ? KeySpellings.respell(spec, of(name, contents).key) : spec;
 	}
 
@@ -187,6 +190,7 @@ public final class LockSpec {
 	public LockSpec withKey(@Nullable Object key) {
 		LockSpec spec = withKey(KeyParts.text(name(), key));
 		Object content = KeyParts.unbox(name(), key);
+		ValueClassKeys.check(this, "", Collections.singletonList(key));
 		return (content != key) ? KeySpellings.respell(spec, withKey(content).key) : spec;
 	}
 
@@ -303,6 +307,10 @@ public final class LockSpec {
 	@InternalApi
 	public boolean isMark() {
 		return this.options.mark;
+	}
+
+	String prefix() {
+		return this.options.prefix;
 	}
 
 	/**

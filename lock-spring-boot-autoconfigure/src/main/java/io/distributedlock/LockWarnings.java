@@ -59,6 +59,20 @@ public final class LockWarnings {
 	}
 
 	/**
+	 * Warn once for a lock name that different value classes share its locks.
+	 * @param prefix the part of the whole keys before the key
+	 */
+	void valueClassesMeet(String prefix, List<String> some, List<String> others) {
+		if (this.warnings.isFirst(prefix)) {
+			write("The key of the lock '%s*'".formatted(prefix),
+					("the value classes %s and %s give the same key for the same content, so they share one lock. "
+							+ "To keep them apart, use a text with the name of the class, "
+							+ "such as key = \"#id.toString()\" or LockSpec.of(name, id.toString()).")
+						.formatted(some, others));
+		}
+	}
+
+	/**
 	 * Warn if a duration has no unit.
 	 * @param subject describes the attribute or property
 	 * @param text the duration as it was written

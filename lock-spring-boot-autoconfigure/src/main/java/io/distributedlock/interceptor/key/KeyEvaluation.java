@@ -3,6 +3,7 @@ package io.distributedlock.interceptor.key;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
@@ -12,6 +13,7 @@ import io.distributedlock.KeyText;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockWarnings;
+import io.distributedlock.ValueClassKeys;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.expression.EvaluationContext;
@@ -40,6 +42,14 @@ final class KeyEvaluation {
 
 	private final Spelling spelling;
 
+	/**
+	 * The values that have been joined. Recorded only in the spelling
+	 * {@link Spelling#UNBOXED}, as are the {@link #wholeKeys}.
+	 */
+	private final List<@Nullable Object> parts = new ArrayList<>();
+
+	private final List<@Nullable Object> wholeKeys = new ArrayList<>();
+
 	private boolean spellingsDiffer;
 
 	private boolean hasValueClass;
@@ -65,7 +75,7 @@ final class KeyEvaluation {
 	List<String> keys(@Nullable Object result) {
 		Object value = KeyText.unwrap(result);
 		if (value == null || !(value instanceof Collection || value.getClass().isArray())) {
-			return List.of(text(unbox(value), () -> this.description));
+			return List.of(key(value, () -> this.description));
 		}
 		if (value instanceof byte[] || value instanceof char[]) {
 			throw new InvalidLockKeyException(
@@ -81,9 +91,24 @@ final class KeyEvaluation {
 		LockLeases.checkSize(elements.size());
 		List<String> keys = new ArrayList<>(elements.size());
 		for (Object element : elements) {
-			keys.add(text(unbox(element), () -> this.description + ", element " + keys.size() + ","));
+			keys.add(key(element, () -> this.description + ", element " + keys.size() + ","));
 		}
 		return keys;
+	}
+
+	private String key(@Nullable Object value, Supplier<String> subject) {
+		if (this.spelling == Spelling.UNBOXED) {
+			this.wholeKeys.add(value);
+		}
+		return text(unbox(value), subject);
+	}
+
+	/**
+	 * Warn if other value classes than those of this evaluation give the same keys.
+	 */
+	void checkValueClasses(LockSpec lock) {
+		ValueClassKeys.check(lock, "", this.parts);
+		this.wholeKeys.forEach((key) -> ValueClassKeys.check(lock, "", Collections.singletonList(key)));
 	}
 
 	/**
@@ -96,6 +121,9 @@ final class KeyEvaluation {
 		Supplier<String> subject = () -> this.description + ", part " + node.toStringAST() + ",";
 		if (separator == null) {
 			return (value instanceof String string) ? string : KeyText.raw(KeyText.unwrap(value), subject);
+		}
+		if (this.spelling == Spelling.UNBOXED && !KeyLayout.isConcatenation(node)) {
+			this.parts.add(value);
 		}
 		String text = (value instanceof String string) ? string : text(unbox(value), subject);
 		String escaped = separator.isEmpty() ? text : LockSpec.escape(text, separator.charAt(0));

@@ -189,6 +189,7 @@ public final class LockKeyExpression {
 				.mapToObj((i) -> KeySpellings.respell(specs.get(i), specs.get(i).withKey(keys.get(i)).key()))
 				.toList();
 			if (!job || respelled.equals(specs)) {
+				unboxed.checkValueClasses(specs.get(0));
 				return respelled;
 			}
 		}

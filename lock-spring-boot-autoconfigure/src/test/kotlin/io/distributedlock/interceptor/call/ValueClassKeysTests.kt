@@ -53,7 +53,7 @@ class ValueClassKeysTests {
 		assertThat(listOf(stock.joined(Text("a"), id), LockSpec.of("p", Text("a"), id).key())).containsOnly("p::a:42")
 		assertThat(listOf(stock.unsigned(UInt.MAX_VALUE), stock.any(UInt.MAX_VALUE), current.withKey(UInt.MAX_VALUE).key()))
 			.containsOnly("p::-1")
-		assertThat(log.warnings()).isEmpty()
+		assertThat(warningsExceptOfSharedLocks()).isEmpty()
 	}
 
 	@Test
@@ -97,13 +97,46 @@ class ValueClassKeysTests {
 	fun contentThatCannotBeAKeyKeepsItsTextWithAWarning() {
 		repeat(2) { assertThat(stock.any(Nested(null))).isEqualTo("p::Nested(id=null)") }
 		assertThat(LockSpec.of("blank", Text("")).key()).isEqualTo("blank::Text(value=)")
-		assertThat(log.warnings()).hasSize(2).allMatch { it.contains("whose content cannot be one key") }
+		assertThat(warningsExceptOfSharedLocks()).hasSize(2).allMatch { it.contains("whose content cannot be one key") }
 	}
 
 	@Test
 	fun expressionThatDependsOnTheTextKeepsItWithAWarning() {
 		repeat(2) { assertThat(stock.cut(id)).isEqualTo("p::value=42)") }
 		assertThat(log.warnings().single()).contains("the expression depends on that text")
+	}
+
+	@Test
+	fun valueClassesThatShareLocksCauseOneWarningForEachName() {
+		val mail = instances.proxy(Mail())
+		repeat(2) {
+			mail.send(id)
+			mail.send(Text("team"))
+			mail.sendAll(listOf(id, Text("team")))
+			mail.sendIn("eu", id)
+			LockSpec.of("regional-mail", "eu", Text("team"))
+			LockSpec.of("sms", id)
+			LockSpec.of("sms", 1L).withKey(Text("team"))
+		}
+		assertThat(log.warnings().map { it.substringAfter('\'').substringBefore(':') })
+			.containsExactly("mail", "bulk-mail", "regional-mail", "sms")
+		assertThat(log.warnings()).allSatisfy {
+			assertThat(it).contains(Id::class.java.name, Text::class.java.name, "#id.toString()")
+		}
+	}
+
+	@Test
+	fun valueClassesThatTheKeyKeepsApartCauseNoWarning() {
+		val mail = instances.proxy(Mail())
+		assertThat(listOf(id, Text("42")).map(mail::sendApart)).containsExactly("apart::Id(value=42)", "apart::Text(value=42)")
+		mail.sendAs("user", id)
+		mail.sendAs("team", Text("42"))
+		LockSpec.of("kinds", "user", id)
+		LockSpec.of("kinds", "team", Text("42"))
+		LockSpec.of("kinds", Text("tenant"), id)
+		LockSpec.of("users", id)
+		LockSpec.of("teams", Text("42"))
+		assertThat(log.warnings()).isEmpty()
 	}
 
 	/** The example in `docs/lock-operations.md`. */
@@ -117,6 +150,9 @@ class ValueClassKeysTests {
 		assertThat(close(7)).isEqualTo("account::7")
 	}
 
+	/** The tests pass several value classes to the name `p`, and only the first of them causes that warning. */
+	private fun warningsExceptOfSharedLocks() = log.warnings().filterNot { it.contains("share one lock") }
+
 	@JvmInline
 	value class Id(val value: Long)
 
@@ -127,6 +163,25 @@ class ValueClassKeysTests {
 	value class Nested(val id: Id?)
 
 	class Item(val id: Id, val parent: Id?)
+
+	open class Mail {
+
+		@DistributedLock(name = "mail", key = "#id")
+		open fun send(id: Any) = Unit
+
+		@DistributedLock(name = "bulk-mail", key = "#ids")
+		open fun sendAll(ids: List<Any>) = Unit
+
+		@DistributedLock(name = "regional-mail", key = "#region + ':' + #id")
+		open fun sendIn(region: String, id: Any) = Unit
+
+		@DistributedLock(name = "kinds", key = "#kind + ':' + #id")
+		open fun sendAs(kind: String, id: Any) = Unit
+
+		@DistributedLock(name = "apart", key = "#id.toString()")
+		open fun sendApart(id: Any) = key()
+
+	}
 
 	open class Stock {
 
