@@ -53,6 +53,9 @@ public final class CallerLookup {
 
 	private static final int MAX_READINGS = 100;
 
+	private static final Reading NO_READING = new Reading(CompletableFuture.completedFuture(List.of()),
+			CompletableFuture.completedFuture(Optional.empty()), 0);
+
 	private final LockView view;
 
 	private final LockStore store;
@@ -62,8 +65,8 @@ public final class CallerLookup {
 	private final Duration timeout;
 
 	/**
-	 * Recent readings of methods by owner and key, so that refused callers share a
-	 * command.
+	 * Caches the holders for each owner and key, so that the callers that a holder has
+	 * kept out share one command.
 	 */
 	private final Map<String, Reading> readings = new ConcurrentHashMap<>();
 
@@ -163,7 +166,11 @@ public final class CallerLookup {
 		return Stream.concat(noted.stream().map(this::describe), others).limit(LockStore.MAX_WAITERS).toList();
 	}
 
-	private LockCaller describe(NotedCaller caller) {
+	LockCaller describe(Holding lease) {
+		return describe(this.own.describe(lease));
+	}
+
+	LockCaller describe(NotedCaller caller) {
 		return caller.describe(Objects.requireNonNull(this.view.describe(caller.owner(), null)));
 	}
 
@@ -188,7 +195,7 @@ public final class CallerLookup {
 	 * @return the method, or null if it is unknown
 	 */
 	public @Nullable String holderMethod(Waiting waiter, String owner, @Nullable Duration heldFor, boolean mayAsk) {
-		if (owner.startsWith(this.view.instance())) {
+		if (isHere(owner)) {
 			return this.view.holders(waiter.key())
 				.stream()
 				.filter((lease) -> lease.owner().equals(owner))
@@ -196,27 +203,53 @@ public final class CallerLookup {
 				.map(Holding::method)
 				.orElse(null);
 		}
-		if (!mayAsk || !isOurs(owner) || (heldFor != null && heldFor.toNanos() < CallerNotes.MIN_AGE)) {
-			return null;
-		}
-		CompletableFuture<Optional<String>> method = readMethod(waiter.key(), owner, this.view.nanoTime());
+		CompletableFuture<Optional<String>> method = (mayAsk ? read(waiter.key(), owner, heldFor) : NO_READING)
+			.method();
 		return ((waiter.thread() != null) ? method.join() : method.getNow(Optional.empty())).orElse(null);
 	}
 
-	private CompletableFuture<Optional<String>> readMethod(String key, String owner, long now) {
+	/**
+	 * Return the callers of other instances that hold a lock under an owner ID, according
+	 * to their notes. This shares its command with {@link #holderMethod}.
+	 */
+	CompletableFuture<List<NotedCaller>> holdersElsewhere(String key, String owner, @Nullable Duration heldFor) {
+		return read(key, owner, heldFor).holders()
+			.thenApply((holders) -> holders.stream().filter((holder) -> !isHere(holder.owner())).toList());
+	}
+
+	private boolean isHere(String owner) {
+		return owner.startsWith(this.view.instance());
+	}
+
+	private Reading read(String key, String owner, @Nullable Duration heldFor) {
+		if (isHere(owner) || !isOurs(owner) || (heldFor != null && heldFor.toNanos() < CallerNotes.MIN_AGE)) {
+			return NO_READING;
+		}
+		long now = this.view.nanoTime();
 		this.readings.values().removeIf((reading) -> now - reading.at() >= CallerNotes.MIN_AGE);
 		Reading recent = this.readings.get(owner + " " + key);
 		if (recent != null || this.readings.size() >= MAX_READINGS) {
-			return (recent != null) ? recent.method() : CompletableFuture.completedFuture(Optional.empty());
+			return (recent != null) ? recent : NO_READING;
 		}
-		CompletableFuture<Optional<String>> method = LockTimer.SHARED.limit(callers(key), PATIENCE.toNanos())
-			.thenApply((callers) -> holdingAs(owner, callers).findFirst().map(NotedCaller::method))
+		CompletableFuture<List<NotedCaller>> holders = callers(key)
+			.thenApply((callers) -> holdingAs(owner, callers).toList());
+		CompletableFuture<Optional<String>> method = LockTimer.SHARED.limit(holders.copy(), PATIENCE.toNanos())
+			.thenApply((found) -> found.stream().findFirst().map(NotedCaller::method))
 			.exceptionally((timeout) -> Optional.empty());
-		this.readings.put(owner + " " + key, new Reading(method, now));
-		return method;
+		Reading reading = new Reading(holders, method, now);
+		this.readings.put(owner + " " + key, reading);
+		return reading;
 	}
 
-	private record Reading(CompletableFuture<Optional<String>> method, long at) {
+	/**
+	 * One reading of the notes of a lock.
+	 *
+	 * @param holders the callers that hold the lock under one owner ID
+	 * @param method the method of the first, or empty if the reply takes too long
+	 * @param at when the reading began
+	 */
+	private record Reading(CompletableFuture<List<NotedCaller>> holders, CompletableFuture<Optional<String>> method,
+			long at) {
 	}
 
 }

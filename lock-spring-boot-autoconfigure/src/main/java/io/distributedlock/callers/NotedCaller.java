@@ -1,5 +1,6 @@
 package io.distributedlock.callers;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -9,6 +10,7 @@ import io.distributedlock.LockCaller;
 import io.distributedlock.LockHolder;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteText;
+import io.distributedlock.watch.Holding;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,15 +24,17 @@ import org.jspecify.annotations.Nullable;
  * @param since when the hold or the wait began, in milliseconds since 1970
  * @param traceId the id of its trace, or null
  * @param waitsFor the key that a holder waits for, or null
+ * @param expectedHold the {@link Holding#expectedHold() expected hold}, or null for a
+ * waiter and in the note of an earlier release
  */
 record NotedCaller(boolean holds, String owner, @Nullable String method, @Nullable String thread, long since,
-		@Nullable String traceId, @Nullable String waitsFor) {
+		@Nullable String traceId, @Nullable String waitsFor, @Nullable Duration expectedHold) {
 
 	private static final Pattern TIME = Pattern.compile("\\d{1,18}");
 
 	String line() {
 		return NoteText.line(this.holds ? "holder" : "waiter", this.owner, this.method, this.thread, this.since,
-				this.traceId, this.waitsFor);
+				this.traceId, this.waitsFor, (this.expectedHold != null) ? this.expectedHold.toMillis() : null);
 	}
 
 	static Stream<NotedCaller> in(Note note) {
@@ -39,7 +43,8 @@ record NotedCaller(boolean holds, String owner, @Nullable String method, @Nullab
 			.filter(NotedCaller::isValid)
 			.map((line) -> new NotedCaller(line.get(0).equals("holder"), line.get(1), NoteText.optional(line.get(2)),
 					NoteText.optional(line.get(3)), Long.parseLong(line.get(4)), NoteText.optional(line.get(5)),
-					NoteText.optional(line.get(6))));
+					NoteText.optional(line.get(6)), (line.size() > 7 && TIME.matcher(line.get(7)).matches())
+							? Duration.ofMillis(Long.parseLong(line.get(7))) : null));
 	}
 
 	private static boolean isValid(List<String> line) {

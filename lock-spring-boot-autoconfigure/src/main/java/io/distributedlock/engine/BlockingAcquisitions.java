@@ -27,14 +27,11 @@ final class BlockingAcquisitions {
 
 	private final LockSettings settings;
 
-	private final LockClock clock;
-
 	private final ThreadLeases threadLeases;
 
-	BlockingAcquisitions(EngineLifecycle lifecycle, LockSettings settings, LockClock clock, ThreadLeases threadLeases) {
+	BlockingAcquisitions(EngineLifecycle lifecycle, LockSettings settings, ThreadLeases threadLeases) {
 		this.lifecycle = lifecycle;
 		this.settings = settings;
-		this.clock = clock;
 		this.threadLeases = threadLeases;
 	}
 
@@ -65,8 +62,7 @@ final class BlockingAcquisitions {
 			acquired = lease == null;
 			lease = acquired ? engine.waits().await(waiter) : lease;
 			if (lease == null && required) {
-				throw waiter.notAcquired(this.clock.nanoTime(), engine.holderMethod(waiter),
-						ThreadLeases.keys(this.threadLeases.held()));
+				throw engine.notAcquired(waiter, ThreadLeases.keys(this.threadLeases.held()));
 			}
 		}
 		if (lease != null) {

@@ -1,11 +1,13 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 
 import io.distributedlock.KeySpellings;
 import io.distributedlock.LockException;
+import io.distributedlock.LockSpec;
 import io.distributedlock.internal.LossReactions;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
@@ -227,6 +229,11 @@ final class HeldLease extends RenewableLease implements LockHold {
 
 	boolean isReleasedAtStop() {
 		return this.releasedAtStop;
+	}
+
+	@Override
+	public Duration expectedHold() {
+		return this.releasedAtStop ? LockSpec.MAX_DURATION : Objects.requireNonNullElse(this.extension, ttl());
 	}
 
 	/**

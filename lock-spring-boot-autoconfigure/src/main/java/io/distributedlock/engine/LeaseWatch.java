@@ -173,7 +173,7 @@ final class LeaseWatch {
 						("Lock %s has been held for %d ms, which is more than 'distributed-lock.warn-held-longer-than'. "
 								+ "Others cannot have it.")
 							.formatted(lease, Duration.ofNanos(held).toMillis()),
-						"held for long " + lease.name());
+						"held for long " + lease.name(), lease.thread());
 		}
 	}
 
@@ -217,6 +217,9 @@ final class LeaseWatch {
 		if (unknown > 0) {
 			reportFailedRenewals(unknown,
 					new LockStoreUnavailableException("The store cannot tell who holds them", null));
+		}
+		else {
+			this.services.health().succeeded();
 		}
 		for (int i = 0; i < batch.size(); i++) {
 			HeldLease lease = batch.get(i);

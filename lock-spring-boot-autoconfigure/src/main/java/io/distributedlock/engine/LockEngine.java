@@ -13,10 +13,13 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 
 import io.distributedlock.LockLease;
+import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.callers.CallerLookup;
 import io.distributedlock.callers.CallerNotes;
+import io.distributedlock.callers.StuckHolders;
 import io.distributedlock.deadlock.NestedWaits;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.pool.PoolStalls;
@@ -62,6 +65,8 @@ final class LockEngine implements StoreListener {
 
 	private final CallerLookup callers;
 
+	private final StuckHolders stuckHolders;
+
 	private final LastHolders lastHolders;
 
 	private final Reentrancy reentrancy;
@@ -96,6 +101,7 @@ final class LockEngine implements StoreListener {
 		this.view = new EngineView(this.services, this.queues, this.watch, threadLeases);
 		CallerNotes notes = new CallerNotes(this.view, store.notes(), this.timer);
 		this.callers = new CallerLookup(this.view, store, notes, settings.responseTimeout());
+		this.stuckHolders = new StuckHolders(this.view, this.callers, warnings);
 		this.watchers.add(notes);
 		// Before the pool's watcher, so that the survivor of a deadlock goes first
 		if (settings.deadlockDetection()) {
@@ -154,9 +160,10 @@ final class LockEngine implements StoreListener {
 	 */
 	void storeFailedToStart(Throwable failure) {
 		if (failure instanceof LockStoreUnavailableException unavailable) {
-			this.services.health().callerFailed(unavailable);
+			this.services.health().notReachedAtStart(unavailable);
 		}
 		else {
+			this.services.health().recordRefusal(failure);
 			logger.warn("No lock can be acquired: " + failure.getMessage());
 		}
 	}
@@ -175,7 +182,11 @@ final class LockEngine implements StoreListener {
 			.<Void>thenApply((released) -> null)
 			.whenComplete((ignored, failure) -> {
 				if (failure != null) {
+					this.services.health().recordRefusal(Futures.unwrapAll(failure));
 					this.backgroundReleases.release(request, 0, true);
+				}
+				else {
+					this.services.health().succeeded();
 				}
 			});
 	}
@@ -216,6 +227,10 @@ final class LockEngine implements StoreListener {
 		return ofKey.stream().filter((held) -> held.fencingToken() == lease.fencingToken()).findFirst();
 	}
 
+	StoreHealth health() {
+		return this.services.health();
+	}
+
 	LeaseWatch watch() {
 		return this.watch;
 	}
@@ -245,13 +260,22 @@ final class LockEngine implements StoreListener {
 	}
 
 	/**
-	 * Return the method of the holder that has kept a waiter out, or null if it is
-	 * unknown. A refusal must be quick, so it does not ask the store.
+	 * Create the exception for a caller that has found its lock busy, and warn if the
+	 * holder may be stuck. A refusal must be quick, so it does not ask the store.
+	 * @param heldKeys the keys of the caller's own locks
 	 */
-	@Nullable String holderMethod(Waiter waiter) {
+	LockNotAcquiredException notAcquired(Waiter waiter, List<String> heldKeys) {
+		long now = this.services.clock().nanoTime();
 		SeenHolder holder = waiter.seenHolder();
-		return (holder != null) ? this.callers.holderMethod(waiter, holder.owner(),
-				holder.heldForAt(this.services.clock().nanoTime()), waiter.refusal() == null) : null;
+		if (holder == null) {
+			return waiter.notAcquired(now, null, heldKeys);
+		}
+		boolean refused = waiter.refusal() != null;
+		String method = this.callers.holderMethod(waiter, holder.owner(), holder.heldForAt(now), !refused);
+		if (!refused && waiter.queueKey().waits() && waiter.isOverdue(now)) {
+			this.stuckHolders.waitedInVain(waiter, waiter.queueKey().ttl(), holder.owner(), holder.heldForAt(now));
+		}
+		return waiter.notAcquired(now, method, heldKeys);
 	}
 
 	WaitCoordinator waits() {

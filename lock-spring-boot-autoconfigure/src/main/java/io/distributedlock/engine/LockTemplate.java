@@ -21,6 +21,7 @@ import io.distributedlock.LockLeases;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreException;
 import io.distributedlock.LockThreads;
 import io.distributedlock.LockToken;
 import io.distributedlock.LockedAction;
@@ -115,7 +116,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 		this.listeners = List.copyOf(listeners);
 		this.lifecycle = new EngineLifecycle(this.withCompanionKeys, settings, this.listeners, clock, this.threadLeases,
 				this.completions);
-		this.blocking = new BlockingAcquisitions(this.lifecycle, settings, clock, this.threadLeases);
+		this.blocking = new BlockingAcquisitions(this.lifecycle, settings, this.threadLeases);
 	}
 
 	/**
@@ -235,8 +236,8 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	private LockLease required(@Nullable LockLease lease, Waiter waiter) {
 		if (lease == null) {
 			LockEngine current = this.lifecycle.current();
-			throw waiter.notAcquired(this.clock.nanoTime(), (current != null) ? current.holderMethod(waiter) : null,
-					List.of());
+			throw (current != null) ? current.notAcquired(waiter, List.of())
+					: waiter.notAcquired(this.clock.nanoTime(), null, List.of());
 		}
 		return lease;
 	}
@@ -428,6 +429,17 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	public LockActivity activity(int limit) {
 		LockEngine current = this.lifecycle.current();
 		return (current != null) ? current.activity(limit) : LockActivity.NONE;
+	}
+
+	/**
+	 * Return why the store has refused a request, unless a later one has succeeded.
+	 * @return the refusal, such as that of a password, or null
+	 * @hidden
+	 */
+	@InternalApi
+	public @Nullable LockStoreException storeRefusal() {
+		LockEngine current = this.lifecycle.current();
+		return (current != null) ? current.health().refusal() : null;
 	}
 
 	/**

@@ -283,17 +283,23 @@ final class OverdueWaits {
 				cause);
 	}
 
-	private static String advice(@Nullable Throwable cause) {
+	private String advice(@Nullable Throwable cause) {
+		if (cause == null) {
+			return "Check that it is reachable and not overloaded. "
+					+ "If it is only slow, raise 'distributed-lock.response-timeout'.";
+		}
 		for (Throwable each = cause; each != null; each = each.getCause()) {
 			// A quorum names the failures of its nodes only in its message
 			if (each instanceof UnknownHostException
 					|| String.valueOf(each.getMessage()).contains("Connection refused")) {
-				return "No store accepts connections at that address: start it, or correct the address. "
-						+ "A test needs no store if it has @AutoConfigureTestLocks (io.distributedlock.test).";
+				return "No store accepts connections at that address: start it, or correct the address."
+						+ (this.health.wasNeverReached()
+								? " A test needs no store if it has @AutoConfigureTestLocks (io.distributedlock.test)."
+								: "");
 			}
 		}
-		return "Check that it is reachable and not overloaded. "
-				+ "If it is only slow, raise 'distributed-lock.response-timeout'.";
+		// The store may have replied at once, for example that it is full
+		return "Check the store for that cause.";
 	}
 
 }

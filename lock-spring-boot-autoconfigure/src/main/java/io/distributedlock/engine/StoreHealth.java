@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * for as long as the response time-out. It ends when no call has failed for a second and
  * a test lock has been acquired. So one failed server among several causes one outage,
  * even if other calls succeed.
+ * <p>
+ * A refusal, such as that of a password, is no outage, because it reaches its caller at
+ * once. It is only remembered for the endpoint.
  */
 final class StoreHealth {
 
@@ -38,6 +41,10 @@ final class StoreHealth {
 	private final long responseTimeout;
 
 	private final AtomicReference<@Nullable Outage> outage = new AtomicReference<>();
+
+	private volatile @Nullable LockStoreException refusal;
+
+	private volatile boolean neverReached;
 
 	/**
 	 * Create an instance that initially considers the store healthy.
@@ -59,6 +66,7 @@ final class StoreHealth {
 	 */
 	void failed(Throwable cause) {
 		LockStoreException failure = storeFailure(cause);
+		recordRefusal(failure);
 		this.listeners.storeFailed(failure);
 		if (failure instanceof LockStoreUnavailableException) {
 			Outage current = outage(failure);
@@ -71,10 +79,51 @@ final class StoreHealth {
 	}
 
 	/**
+	 * Remember a failure if it is a refusal of the store.
+	 */
+	void recordRefusal(Throwable cause) {
+		if (cause instanceof LockStoreException refused && !(refused instanceof LockStoreUnavailableException)) {
+			this.refusal = refused;
+			this.neverReached = false;
+		}
+	}
+
+	/**
+	 * Record that the store has carried out a request. This does not end an outage.
+	 */
+	void succeeded() {
+		// Every acquisition comes here, so the fields are only read unless they change
+		if (this.refusal != null || this.neverReached) {
+			this.refusal = null;
+			this.neverReached = false;
+		}
+	}
+
+	/**
+	 * Return the latest refusal, or null if a request has succeeded since.
+	 */
+	@Nullable LockStoreException refusal() {
+		return this.refusal;
+	}
+
+	/**
+	 * Record that the store was unavailable at the start: an outage begins.
+	 */
+	void notReachedAtStart(LockStoreUnavailableException failure) {
+		this.neverReached = true;
+		callerFailed(failure);
+	}
+
+	boolean wasNeverReached() {
+		return this.neverReached;
+	}
+
+	/**
 	 * Record that a call got a reply. Earlier failures are forgotten unless an outage has
 	 * begun.
 	 */
 	void replied() {
+		succeeded();
 		Outage current = this.outage.get();
 		if (current != null && !current.isReported()) {
 			this.outage.compareAndSet(current, null);

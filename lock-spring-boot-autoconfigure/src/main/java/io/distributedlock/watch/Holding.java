@@ -64,6 +64,13 @@ public interface Holding {
 	long acquiredAt();
 
 	/**
+	 * Return how long the lease may be held before its holder can count as stuck.
+	 * @return its time to live or a longer extension, or the longest duration of a lock
+	 * if it is meant to last until the application stops
+	 */
+	Duration expectedHold();
+
+	/**
 	 * Return how long the lease can be trusted without a renewal.
 	 * @param now the current time
 	 * @return the time, which is zero if the lease has ended

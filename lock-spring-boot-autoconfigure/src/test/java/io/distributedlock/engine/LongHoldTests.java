@@ -47,6 +47,15 @@ class LongHoldTests {
 
 	@Test
 	@Tag("full")
+	void warningShowsTheStackOfTheHolder(CapturedOutput output) {
+		try (LockLease lease = this.template.acquire(LockSpec.of("orders", "43"))) {
+			Awaitility.await().until(() -> output.getAll().contains(".warningShowsTheStackOfTheHolder("));
+			assertThat(output).contains("Lock '%s'".formatted(lease.key()));
+		}
+	}
+
+	@Test
+	@Tag("full")
 	void lockReleasedInTimeCausesNoWarning(CapturedOutput output) {
 		for (int i = 0; i < 20; i++) {
 			this.template.acquire(LockSpec.of("job")).close();

@@ -44,6 +44,9 @@ public final class LockInspector {
 
 	private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
+	private static final String IDLE_LOCK = "This is the idle lock of a scheduled job, which the store keeps after a run. "
+			+ "It keeps out every caller but a job. Give such a caller another lock name, or @ScheduledLock.";
+
 	private final Supplier<LockTemplate> template;
 
 	private final LockStatistics statistics;
@@ -71,7 +74,8 @@ public final class LockInspector {
 	}
 
 	private LockDescriptors.Store store(LockActivity activity) {
-		LockStoreException outage = activity.outage();
+		LockStoreException problem = (activity.outage() != null) ? activity.outage()
+				: this.template.get().storeRefusal();
 		StoreStatus status;
 		try {
 			status = await(() -> this.template.get().store().status());
@@ -79,8 +83,8 @@ public final class LockInspector {
 		catch (LockStoreException ex) {
 			status = new StoreStatus(Map.of(), List.of("The state of the servers is not known: " + ex.getMessage()));
 		}
-		return new LockDescriptors.Store((outage != null) ? "degraded" : "up",
-				(outage != null) ? outage.getMessage() : null, status.details(), status.warnings());
+		return new LockDescriptors.Store((problem != null) ? "degraded" : "up",
+				(problem != null) ? problem.getMessage() : null, status.details(), status.warnings());
 	}
 
 	private LockDescriptors.Totals totals(LockActivity activity) {
@@ -154,16 +158,22 @@ public final class LockInspector {
 	 * that of a job, as other instances can have jobs that this one does not know.
 	 */
 	private List<LockState> withoutIdleLocks(List<LockState> locks) {
+		List<Boolean> idle = awaitAll(locks.stream().map(this::isIdle));
+		return IntStream.range(0, locks.size())
+			.filter((i) -> !idle.get(i) || locks.get(i).waiting() > 0)
+			.mapToObj(locks::get)
+			.toList();
+	}
+
+	private CompletionStage<Boolean> isIdle(LockState lock) {
 		JobRecordStore records = this.template.get().store().jobRecords();
-		if (records == null) {
-			return locks;
+		if (records == null || lock.holder() == null) {
+			return CompletableFuture.completedStage(false);
 		}
-		List<Boolean> idle = awaitAll(locks.stream()
-			.map((lock) -> CompletableFuture.completedStage(lock.key())
-				.thenCompose(records::read)
-				.thenApply((record) -> lock.waiting() == 0 && JobRegistry.isIdle(record, lock.holder()))
-				.exceptionally((unreadable) -> false)));
-		return IntStream.range(0, locks.size()).filter((i) -> !idle.get(i)).mapToObj(locks::get).toList();
+		return CompletableFuture.completedStage(lock.key())
+			.thenCompose(records::read)
+			.thenApply((record) -> JobRegistry.isIdle(record, lock.holder()))
+			.exceptionally((unreadable) -> false);
 	}
 
 	private LockPage scanOnce(@Nullable String cursor, int size, Predicate<String> wanted) {
@@ -208,7 +218,10 @@ public final class LockInspector {
 	}
 
 	private CompletionStage<LockDescriptors.Lock> explain(LockState state, @Nullable List<String> similar) {
-		return this.template.get().explain(state).thenApply((callers) -> describe(state).with(callers, similar));
+		return this.template.get()
+			.explain(state)
+			.thenCombine(isIdle(state),
+					(callers, idle) -> describe(state).with(callers, similar, idle ? IDLE_LOCK : null));
 	}
 
 	LockDescriptors.Lock forceRelease(String key) {
