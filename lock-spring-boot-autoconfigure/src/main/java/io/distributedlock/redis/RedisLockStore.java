@@ -203,7 +203,8 @@ public final class RedisLockStore implements LockStore {
 		}
 		return pending.thenCompose((reply) -> {
 			if (request.isMark() && reply instanceof AcquireReply.Busy busy) {
-				// An earlier attempt may have left this mark without the replicas
+				// An earlier attempt may have written this mark without reaching the
+				// replicas, so they must confirm it now
 				LeaseRequest earlier = new LeaseRequest(request.key(), busy.holder(), request.ttl());
 				return guard.confirm(new LockCommand(Action.TRY, this.keys, earlier)).thenApply((confirmed) -> reply);
 			}
@@ -415,7 +416,8 @@ public final class RedisLockStore implements LockStore {
 			this.recent.repeat();
 		}, () -> {
 			hints.openAgain();
-			// The new primary may lack locks that the old one has granted
+			// Check all locks, as the new primary may lack some that the old one has
+			// granted
 			listener.checkAll();
 			if (guard != null) {
 				guard.reconnect(replaced);

@@ -73,7 +73,8 @@ abstract class Ballot<V> {
 				.whenComplete(
 						(reply, failure) -> replyReceived(number, (failure != null) ? Futures.unwrap(failure) : reply));
 		}
-		// The nodes are at work meanwhile
+		// The deadlines are computed after the requests are sent, so that the nodes need
+		// not wait for that
 		this.askedAt = now;
 		this.deadline = now;
 		for (int i = 0; i < this.deadlines.length; i++) {
@@ -128,13 +129,14 @@ abstract class Ballot<V> {
 	}
 
 	/**
-	 * The {@link #deadline()} has passed.
+	 * Extend or end the ballot. Called when the {@link #deadline()} has passed.
 	 */
 	final void timeIsUp() {
 		boolean ends;
 		synchronized (this) {
 			long now = System.nanoTime();
-			// Growing steps keep short limits precise and long waits cheap
+			// While a majority is expected, extend the wait by a quarter of the time so
+			// far. That keeps short limits precise, and long waits need few checks
 			long latest = expectsMajority(now) ? now + (now - this.askedAt) / 4 : latestDeadline();
 			boolean goesOn = !this.over && latest - this.deadline > 0;
 			if (goesOn) {
@@ -150,9 +152,9 @@ abstract class Ballot<V> {
 	}
 
 	/**
-	 * Return whether no majority has replied yet, but will. A node that keeps replying to
-	 * earlier requests is busy, not hung. Repeating the request would keep it busy for
-	 * ever.
+	 * Return whether no majority has replied yet, but one is expected to. A node that
+	 * keeps replying to earlier requests is busy, not hung, so the ballot waits for it.
+	 * Repeating the request would keep that node busy for ever.
 	 */
 	private boolean expectsMajority(long now) {
 		int expected = replyCount();

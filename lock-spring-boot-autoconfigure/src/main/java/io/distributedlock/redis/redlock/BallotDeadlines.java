@@ -17,7 +17,8 @@ final class BallotDeadlines {
 	private static final long STALL = Duration.ofMillis(10).toNanos();
 
 	/**
-	 * Each check visits all ballots, so checks are rarer when there are many.
+	 * The shortest time between two checks, for each watched ballot. A check visits all
+	 * ballots, so checks are rarer when there are many.
 	 */
 	private static final long INTERVAL_PER_BALLOT = Duration.ofNanos(5000).toNanos();
 
@@ -46,7 +47,8 @@ final class BallotDeadlines {
 
 	private void checkUnlessLate() {
 		if (this.sweep.lateBy(System.nanoTime()) >= STALL) {
-			// This thread was late, so the threads that read the replies may be late, too
+			// Put the check off. The timer was late, so the threads that read the replies
+			// may be late, too
 			this.timer.schedule(this::checkBallots, STALL / 2);
 		}
 		else {

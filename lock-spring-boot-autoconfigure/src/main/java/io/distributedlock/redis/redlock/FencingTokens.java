@@ -38,8 +38,8 @@ final class FencingTokens {
 	private volatile @Nullable Reading reading;
 
 	/**
-	 * The last proposed token for the keys that share a place. With it, one JVM never
-	 * proposes the same tokens twice in a row.
+	 * The last proposed token for each place. The hash of a key selects its place. With
+	 * these tokens, one JVM never proposes the same ones twice in a row.
 	 */
 	private final AtomicLongArray latest = new AtomicLongArray(PLACES);
 
@@ -100,7 +100,8 @@ final class FencingTokens {
 	 */
 	long propose(String key, long now, long seen) {
 		if (seen > now) {
-			// Not stored: other keys that share the place need not be ahead, too
+			// These tokens are not stored in 'latest', which would push those of the
+			// other keys in this place ahead of the time, too
 			return firstOfBlock(seen + LockStore.TOKENS_PER_GRANT);
 		}
 		long last = this.latest.accumulateAndGet(place(key), now, FencingTokens::next);
@@ -108,7 +109,8 @@ final class FencingTokens {
 	}
 
 	private static long next(long latest, long now) {
-		// Tokens that are far ahead come from clocks that were wrong
+		// Continue above the latest token, unless it is far ahead of the time. Such a
+		// token comes from clocks that were wrong
 		long above = (latest - now < LEAP) ? latest + LockStore.TOKENS_PER_GRANT : now;
 		return last(firstOfBlock(Math.max(now, above)));
 	}

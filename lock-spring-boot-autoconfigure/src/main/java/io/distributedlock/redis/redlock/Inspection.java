@@ -42,8 +42,8 @@ final class Inspection extends Ballot<LockState> {
 	/**
 	 * Create an inspection.
 	 * @param thorough whether to wait for the replies of all nodes until the time is up,
-	 * even if some of them decide. Such an inspection serves a list
-	 * @param essential tells the owners that must not be overlooked
+	 * even if some of them decide. A scan needs that to list each lock only once
+	 * @param essential selects the owners that must not be overlooked
 	 */
 	Inspection(Quorum quorum, String key, boolean thorough, Predicate<String> essential) {
 		super(quorum, quorum.voters());

@@ -11,9 +11,10 @@ import io.distributedlock.store.LockState;
 /**
  * Asks all nodes when a lock token expires, because the first majority has disagreed.
  * <p>
- * A use ends by giving the lock the expiry that it has read. The shortest time of those
- * nodes could undo an extension that one of them has missed. The longest could be the
- * lease of the last use, whose end has not reached that node yet.
+ * The result is the median of their times. It matters because each use of the token ends
+ * by giving the lock the expiry that it has read. The shortest time could undo an
+ * extension that one node has missed. The longest could be the lease of the last use,
+ * whose end has not reached that node yet.
  */
 final class LockTokenExpiry extends Ballot<LockState> {
 

@@ -269,8 +269,8 @@ final class Node {
 	}
 
 	/**
-	 * Warn once if the node may remove votes to make room for other keys. It votes all
-	 * the same.
+	 * Warn once if the node may evict votes to make room for other keys. Such a node is
+	 * still allowed to vote.
 	 */
 	private void warnOfEvictions(StatefulRedisConnection<byte[], byte[]> connected) {
 		NodeConnection.evictionPolicy(connected).thenAccept((policy) -> {
@@ -386,7 +386,7 @@ final class Node {
 	private void sendHeartbeat(NodeConnection current, long askedAt) {
 		this.heartbeatAskedAt = askedAt;
 		readClock(current).whenComplete((ignored, failure) -> {
-			// An error is a reply, too
+			// An error reply also shows that the node is alive
 			boolean replied = failure == null || Futures.unwrap(failure) instanceof RedisCommandExecutionException;
 			if (replied && current.equals(this.connection)) {
 				this.roundTrip = Duration.ofNanos(System.nanoTime() - askedAt);
@@ -435,15 +435,15 @@ final class Node {
 	}
 
 	/**
-	 * Remove something when the node is back. If the node has been away for long enough,
-	 * everything on it has expired.
+	 * Remove a leftover when the node is back. Nothing needs removing if the node has
+	 * been away for the longest time to live, as everything on it has expired.
 	 */
 	void removeLater(Leftover leftover) {
 		Long lost = this.lostAt;
 		boolean connected = this.connection != null;
 		if (connected || (lost != null && System.nanoTime() - lost < this.settings.maxTtl().toNanos())) {
-			// Twice, as a command from the broken connection may arrive after the
-			// first removal
+			// The removal runs twice, as a command from the broken connection may arrive
+			// after the first time
 			plan(new Removal(leftover, 2));
 		}
 	}
@@ -458,7 +458,8 @@ final class Node {
 
 	private void removeLeftovers(NodeConnection current) {
 		long now = System.nanoTime();
-		// Drain first, as repetitions are for the next heartbeat
+		// Empty the queue before sending: a removal that is queued again must wait for
+		// the next heartbeat
 		List<Removal> due = new ArrayList<>();
 		for (Removal removal = this.leftovers.poll(); removal != null; removal = this.leftovers.poll()) {
 			this.leftoverCount.decrementAndGet();

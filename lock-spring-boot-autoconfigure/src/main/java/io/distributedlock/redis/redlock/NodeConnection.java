@@ -29,18 +29,20 @@ import org.jspecify.annotations.Nullable;
 final class NodeConnection {
 
 	/**
-	 * With this many scripts under way, the node gets no request for a vote. So it
-	 * catches up, and renewals and releases get through.
+	 * With this many scripts under way, the node gets no request for a vote. That lets it
+	 * catch up, and lets renewals and releases get through.
 	 */
 	static final int MAX_PENDING_FOR_VOTES = 4096;
 
 	/**
-	 * Leaves room for the releases of a call with the most keys allowed.
+	 * With this many scripts under way, the node gets no further script. The limit leaves
+	 * room for the releases of a call with the most keys allowed.
 	 */
 	private static final int MAX_PENDING = 120_000;
 
 	/**
-	 * Behind more scripts than this, a slow reply shows load and not distance.
+	 * With more scripts under way than this, a measurement may only lower the round trip.
+	 * A slow reply then shows the load of the node, not its distance.
 	 */
 	private static final int MAX_PENDING_FOR_MEASURING = 256;
 
@@ -247,7 +249,8 @@ final class NodeConnection {
 
 	/**
 	 * Return whether the node is known to need longer than this many nanoseconds for a
-	 * reply. One measurement proves nothing, as a new JVM is slow.
+	 * reply. That takes two measurements, as the first may be slow only because the JVM
+	 * is new.
 	 */
 	boolean isFartherThan(long time) {
 		return this.measuredTwice && this.roundTrip > time;

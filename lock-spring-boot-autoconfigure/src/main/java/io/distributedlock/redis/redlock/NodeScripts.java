@@ -88,8 +88,8 @@ final class NodeScripts {
 	}
 
 	/**
-	 * Load the scripts on a node before the first request. Without the permission, the
-	 * node gets each script with its first call.
+	 * Load the scripts on a node before the first request. If the Redis user may not load
+	 * scripts, the node gets each script with its first call.
 	 */
 	CompletionStage<Void> load(RedisScriptingAsyncCommands<byte[], byte[]> commands) {
 		CompletableFuture<?>[] loaded = Stream
@@ -163,8 +163,8 @@ final class NodeScripts {
 	}
 
 	/**
-	 * Call a script for an owner. One script does the same for all owners that share a
-	 * lock.
+	 * Call a script for an owner. For an owner that shares the lock, {@code share.lua} is
+	 * called instead, with the name of the script as its first argument.
 	 * @param name the name of the script
 	 */
 	private ScriptCall<?, Long> call(LuaScript script, String name, LeaseRequest request, byte[]... arguments) {
@@ -192,7 +192,8 @@ final class NodeScripts {
 	 */
 	Leftover release(LeaseRequest request) {
 		ScriptCall<?, Long> release = call(this.release, "release", request, bytes(request.owner()));
-		// A forced release ends all readers. Repeated later, it would end others
+		// The forced release of all readers expires at once, so that it is not repeated.
+		// A repetition would end the readers that have come since
 		return READERS.equals(request.owner())
 				? new Leftover(release, ScriptCall.Sender.ALWAYS, release, System.nanoTime()) : leftover(release);
 	}

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 final class Quarantine {
 
 	/**
-	 * Redis computes its uptime from two times in full seconds, so the real uptime may be
-	 * shorter by this.
+	 * By how much the real uptime of a server may be shorter than the one it reports.
+	 * Redis computes its uptime from two times in full seconds.
 	 */
 	private static final Duration PRECISION = Duration.ofSeconds(1);
 
@@ -37,8 +37,9 @@ final class Quarantine {
 	Duration remaining(Duration uptime, @Nullable Duration away) {
 		Duration age = uptime.minus(PRECISION);
 		if (away != null) {
-			// This server started before the other was lost. So it is not a restart but
-			// another server, which has never had the data
+			// A server that was already up when the last one was lost gets the full
+			// quarantine. It is not a restart but another server, which has never had the
+			// data
 			age = (uptime.compareTo(away) > 0) ? Duration.ZERO : min(age, away);
 		}
 		Duration remaining = this.longest.minus(age.isNegative() ? Duration.ZERO : age);

@@ -107,8 +107,8 @@ final class Quorum {
 
 	private void add(NodeSettings nodeSettings, String channel) {
 		int number = this.nodes.size();
-		// A broken connection is not repaired: the server behind the next one may
-		// have lost its votes
+		// The client does not reconnect by itself. The server behind a new connection may
+		// have lost its votes, so it is checked first
 		Node node = new Node(nodeSettings, this.settings, client(nodeSettings, false), this.wallClock, this);
 		this.nodes.add(node);
 		this.subscriptions.add(new HintSubscription("Redlock node " + nodeSettings, () -> subscriber(node), channel,
@@ -151,7 +151,7 @@ final class Quorum {
 			.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)
 			.socketOptions(SocketOptions.builder().connectTimeout(this.settings.connectTimeout(node)).build())
 			.sslOptions(node.sslOptions())
-			// Each request has its own time-out
+			// Lettuce times no command out, as each request has its own time-out
 			.timeoutOptions(TimeoutOptions.create())
 			.build());
 		return client;
@@ -235,7 +235,7 @@ final class Quorum {
 
 	void nodeLost(Node node) {
 		this.byRunId.values().removeIf(node::equals);
-		// The subscription may not know yet that the node has gone
+		// Open the subscription again, as it may not have noticed that the node has gone
 		this.subscriptions.get(this.nodes.indexOf(node)).openAgain();
 	}
 
@@ -373,7 +373,7 @@ final class Quorum {
 
 	/**
 	 * Return the exception for a ballot that could not begin. In an outage, thousands of
-	 * owners repeat their requests, so they share one for a moment.
+	 * owners repeat their requests, so they share one exception for a moment.
 	 */
 	LockStoreUnavailableException tooFewVoters(int voters) {
 		long now = System.nanoTime();

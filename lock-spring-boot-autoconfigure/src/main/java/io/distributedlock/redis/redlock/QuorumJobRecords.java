@@ -41,8 +41,9 @@ final class QuorumJobRecords implements JobRecordStore {
 			.start(quorum.times().patience(), (node) -> node.run(writeAs.apply(owner)))
 			.thenApply((held) -> {
 				if (held) {
-					// Instances fire together, so a bare majority is common. With copies
-					// on the other nodes, the record survives a node that restarts empty
+					// Copy the record to the other nodes, so that it survives a node that
+					// restarts empty. Instances fire together, so the owner often holds
+					// the lock on a bare majority only
 					quorum.connected().forEach((node) -> node.run(writeAs.apply(ANY_OWNER)));
 				}
 				return held;
@@ -64,7 +65,9 @@ final class QuorumJobRecords implements JobRecordStore {
 		}
 
 		/**
-		 * A node without a record may have lost it, so its reply does not end the wait.
+		 * Return whether a majority has a record, and a majority agrees on the holder. A
+		 * node without a record may have lost it, so its reply does not count for the
+		 * first.
 		 */
 		@Override
 		boolean isDecided() {

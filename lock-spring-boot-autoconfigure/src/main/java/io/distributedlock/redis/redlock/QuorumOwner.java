@@ -57,9 +57,9 @@ final class QuorumOwner implements ScriptCall.Sender {
 	private static final long HINT_DELAY = Duration.ofMillis(5).toNanos();
 
 	/**
-	 * How many microseconds old the tokens of a current key may be if they are proposed
-	 * for its former key. A counter key lasts at least that long, so it still shows any
-	 * higher ones.
+	 * The greatest age, in microseconds, at which the tokens of a current key are also
+	 * proposed for its former key. A counter key lasts at least that long, so a node
+	 * still knows if it has voted for higher tokens.
 	 */
 	private static final long MAX_TOKEN_AGE = LockSpec.MIN_TTL.toNanos() / 1000;
 
@@ -190,7 +190,8 @@ final class QuorumOwner implements ScriptCall.Sender {
 		long token;
 		synchronized (this) {
 			this.hintedBy.clear();
-			// If both keys are granted the same tokens, neither has to be raised
+			// A former key reuses the tokens of its current key if it can. If both keys
+			// are granted the same tokens, neither has to be raised
 			token = (ofCurrentKey > Math.max(this.latestToken, now - MAX_TOKEN_AGE)) ? ofCurrentKey
 					: this.quorum.fencingTokens()
 						.propose(this.request.key(), now, Math.max(this.latestToken, now + this.lead));
@@ -243,7 +244,7 @@ final class QuorumOwner implements ScriptCall.Sender {
 			reply(null, round.failure());
 		}
 		else if (round.isRepeated()) {
-			// The granted lease has run out
+			// The lease that was granted earlier has run out, so ask with new tokens
 			this.grantedToken = null;
 			startRound();
 		}
@@ -262,8 +263,8 @@ final class QuorumOwner implements ScriptCall.Sender {
 	}
 
 	/**
-	 * Several owners have votes, and none has a majority. All of them try again, but not
-	 * at the same time.
+	 * Handle a round in which several owners have votes and none has a majority. All of
+	 * them try again, but not at the same time.
 	 */
 	private void votesSplit(VotingRound round) {
 		boolean ahead = round.isAhead();
@@ -365,9 +366,9 @@ final class QuorumOwner implements ScriptCall.Sender {
 	}
 
 	/**
-	 * A node says that it is the turn of the owner. The caller is told when a majority
-	 * has said so, or soon after the first hint: the other nodes may not have the release
-	 * yet.
+	 * Note that a node says it is the turn of the owner. The caller is told when a
+	 * majority has said so, or soon after the first hint: the other nodes may not have
+	 * the release yet.
 	 */
 	void hinted(int node) {
 		boolean complete;
@@ -394,7 +395,8 @@ final class QuorumOwner implements ScriptCall.Sender {
 			}
 			this.hintedBy.clear();
 			if (this.pendingReply != null) {
-				// The nodes may have been asked before the lock became free
+				// The nodes may have been asked before the lock became free. If the
+				// pending reply is 'busy', it tells the caller to ask again at once
 				this.hinted = true;
 				return;
 			}

@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
 final class QuorumOwnerRegistry {
 
 	/**
-	 * How often to tell the nodes. They consider an instance dead after three times as
-	 * long.
+	 * How often this instance tells the nodes that it is alive. They consider an instance
+	 * dead after about three times as long.
 	 */
 	private static final long INTERVAL = Duration.ofMillis(150).toNanos();
 
@@ -96,8 +96,9 @@ final class QuorumOwnerRegistry {
 	}
 
 	/**
-	 * Note that an owner has the lock. It stays known until it releases the lock, which
-	 * that of a mark never does. Owners whose lease has run out are removed now and then.
+	 * Note that an owner has the lock. It stays known until it releases the lock. A mark
+	 * is never released, so its owner is forgotten at once. Owners whose lease has run
+	 * out are removed now and then.
 	 */
 	void granted(QuorumOwner owner) {
 		this.waiting.remove(owner);
@@ -155,8 +156,8 @@ final class QuorumOwnerRegistry {
 	 */
 	void waits(QuorumOwner owner) {
 		this.waiting.add(owner);
-		// The reply to an earlier request may remove it at any moment, but its release
-		// must find it for as long as it waits
+		// Register the owner again. The reply to an earlier request may have removed it,
+		// but its release must find it for as long as it waits
 		QuorumOwner current = this.known.putIfAbsent(owner.request().owner(), owner);
 		if (current != null && !current.equals(owner)) {
 			this.waiting.remove(owner);
@@ -165,8 +166,9 @@ final class QuorumOwnerRegistry {
 			forget(owner);
 		}
 		else if (owner.grantedToken() != null) {
-			// The reply to a later request was faster. A node that has taken this
-			// instance for dead would queue the holder again
+			// A later request has already won the lock, so the owner no longer waits.
+			// Otherwise it would be queued again on a node that has taken this instance
+			// for dead
 			this.waiting.remove(owner);
 		}
 		planWatch();

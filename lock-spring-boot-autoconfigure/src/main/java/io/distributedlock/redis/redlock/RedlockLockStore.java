@@ -280,7 +280,8 @@ public final class RedlockLockStore implements LockStore {
 	@InternalApi
 	@Override
 	public CompletionStage<Optional<Duration>> timeLeft(String key) {
-		// Any owner may be a mark, because those of earlier releases have no suffix
+		// No owner may be overlooked. Any of them may be a mark, because the marks of
+		// earlier releases have no suffix
 		return inspect(key, (owner) -> true)
 			.thenApply((state) -> (state.holder() != null) ? Optional.of(state.remaining()) : Optional.empty());
 	}

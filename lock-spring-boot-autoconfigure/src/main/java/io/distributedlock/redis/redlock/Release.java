@@ -39,7 +39,8 @@ final class Release extends Ballot<Long> {
 		int votes = 0;
 		long now = System.nanoTime();
 		for (int i = 0; i < size(); i++) {
-			// A node in quarantine may have lost the lock
+			// The denial of a node in quarantine does not count, as the node may have
+			// lost the lock
 			votes += (isReply(i, 0) && voter(i).isVoting(now)) ? 1 : 0;
 		}
 		return quorum().isImpossibleWithout(votes);
@@ -60,7 +61,8 @@ final class Release extends Ballot<Long> {
 
 	@Override
 	void ended() {
-		// A repeated release finds nothing any more
+		// If a majority has replied and no node had the lock, it counts as not held. That
+		// is what a repeated release finds
 		boolean isGone = replyCount() >= majority() && count(1) == 0;
 		if (isHeld() || isNotHeld() || isGone) {
 			this.result.complete(isHeld());

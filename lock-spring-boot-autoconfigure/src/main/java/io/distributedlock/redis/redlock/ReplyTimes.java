@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 final class ReplyTimes {
 
 	/**
-	 * The shortest time to wait for a release or a renewal. A busy machine needs it.
+	 * The shortest time to wait for a release or a renewal. A busy machine may need that
+	 * long, however short the lease is.
 	 */
 	private static final long MIN_PATIENCE = Duration.ofMillis(50).toNanos();
 
@@ -63,8 +64,9 @@ final class ReplyTimes {
 	}
 
 	/**
-	 * Return how long to wait for the vote of a node while no majority has replied.
-	 * Another round would not be faster, and adds load.
+	 * Return how long to wait for the vote of a node while no majority has replied. By
+	 * default this is longer than {@link #vote}, because another round would not be
+	 * faster, and would add load.
 	 */
 	long neededVote(NodeSettings node, Duration ttl) {
 		long wanted = (nodeTimeout(node) != null) ? 0 : this.responseTimeout.toNanos() / 2;
@@ -72,7 +74,8 @@ final class ReplyTimes {
 	}
 
 	/**
-	 * Return the time after which too little of a lease would be left.
+	 * Return how long a round may take at most. After that, too little of the lease would
+	 * be left.
 	 */
 	static long longestRound(Duration ttl) {
 		return ttl.toNanos() / 2;

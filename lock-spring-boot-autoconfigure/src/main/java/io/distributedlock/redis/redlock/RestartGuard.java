@@ -40,7 +40,8 @@ final class RestartGuard {
 		for (LuaScript script : scripts) {
 			LuaScript copy = script.markedWith(runId);
 			this.copies.put(script, copy);
-			// Without the permission, the node gets the copy with its first call
+			// If the Redis user may not load scripts, the node gets the copy with its
+			// first call
 			connection.async().scriptLoad(copy.source()).exceptionally((failure) -> "");
 		}
 	}

@@ -59,7 +59,8 @@ final class VotingRound extends Ballot<Vote> {
 			inReach += isInReach(i) ? 1 : 0;
 		}
 		if (inReach < majority()) {
-			// Votes that cannot count would only keep other owners out
+			// No majority can reply in time, so no node is asked. Their votes would only
+			// keep other owners out
 			this.owner.refused(this);
 			return;
 		}
@@ -103,8 +104,8 @@ final class VotingRound extends Ballot<Vote> {
 			// This round may still win, or one with higher tokens
 			return false;
 		}
-		// Lost. Wait until it is clear whether others have the votes or too few nodes
-		// reply
+		// The round cannot win with these votes. It ends once it is clear whether the
+		// nodes refuse or too few of them reply
 		return votes + missing() < majority() && (replyCount() >= majority() || replyCount() + missing() < majority());
 	}
 
@@ -123,7 +124,8 @@ final class VotingRound extends Ballot<Vote> {
 			boolean missing = vote(i) == null && failure(i) == null;
 			boolean refused = vote(i) instanceof Taken || vote(i) instanceof Outdated;
 			boolean asked = !(failure(i) instanceof QuorumOwner.NotAskedException);
-			// Nodes that reply soon may well refuse, too
+			// While there is time left, a node that has not replied gets no withdrawal
+			// yet, as it may refuse, too. repliedLate() handles its reply
 			if (asked && !refused && (!missing || isTimeUp())) {
 				withdraw(voter(i));
 			}
@@ -132,7 +134,8 @@ final class VotingRound extends Ballot<Vote> {
 	}
 
 	/**
-	 * A node that has replied late, or whose connection broke, may have voted in vain.
+	 * Withdraw what a node may have voted for in vain, if it has replied late or its
+	 * connection broke.
 	 */
 	@Override
 	void repliedLate(NodeConnection voter, @Nullable Vote vote) {
@@ -140,16 +143,17 @@ final class VotingRound extends Ballot<Vote> {
 			withdraw(voter);
 		}
 		else if (vote == null && this.owner.isEnded() && !this.owner.request().isMark()) {
-			// The request may reach the node after the release, which took another
-			// way
+			// Release the lock again when the node is back. The failed request may reach
+			// the node after a release that was sent on another connection
 			voter.node().removeLater(quorum().scripts().release(this.owner.request()));
 		}
 	}
 
 	/**
 	 * Withdraw a vote, unless it belongs to a lease that was granted earlier and may
-	 * still be held. An owner that has ended leaves nothing behind. Only a mark always
-	 * stays, as its success has happened.
+	 * still be held. An owner that has ended releases the lock instead, so that it leaves
+	 * nothing behind. The vote for a mark always stays, because the call that it records
+	 * has succeeded.
 	 */
 	private void withdraw(NodeConnection voter) {
 		if (this.owner.request().isMark()) {
