@@ -324,13 +324,13 @@ public final class JobRun {
 		boolean storeFailed = reason instanceof LockStoreException && !(reason instanceof InvalidLockStoreException);
 		boolean stopping = this.firing.kind() != Kind.BY_HAND
 				&& (reason instanceof LockClosedException || (storeFailed && !this.jobs.template().isRunning()));
-		if (busy) {
-			this.history.foundBusy(this.firing);
-		}
 		if (storeFailed && this.onStoreFailure == OnStoreFailure.PROCEED_UNLOCKED) {
 			this.firing.attempts().markIncomplete();
 		}
 		boolean leftToOthers = !this.notDue && isLeftToOthers(reason);
+		if (busy) {
+			this.history.foundBusy(this.firing, leftToOthers);
+		}
 		if (leftToOthers) {
 			see(this.found, false);
 		}

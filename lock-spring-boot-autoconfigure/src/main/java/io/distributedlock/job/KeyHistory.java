@@ -38,9 +38,14 @@ final class KeyHistory {
 	private long missed;
 
 	/**
-	 * The last due time at which the lock was busy.
+	 * The last due time at which another instance seemed to run the job.
 	 */
 	private long busy;
+
+	/**
+	 * Whether a second lock has refused a call since a due time was last seen claimed.
+	 */
+	private boolean blocked;
 
 	KeyHistory(String key, JobDefinition job) {
 		this.key = key;
@@ -92,10 +97,20 @@ final class KeyHistory {
 	synchronized void claimed(Firing firing, long now) {
 		this.settled = Math.max(this.settled, (firing.kind() == Kind.CRON) ? firing.due() : now);
 		this.missed = 0;
+		this.blocked = false;
 	}
 
-	synchronized void foundBusy(Firing firing) {
-		this.busy = Math.max(this.busy, dueTime(firing));
+	/**
+	 * Note that a call has found a lock busy. Only the job's own lock shows that another
+	 * instance runs the job. Once a second lock has refused a call, it no longer shows
+	 * that, because its holder may only be waiting for the second lock, too.
+	 * @param ownLock whether the lock of the job had another holder
+	 */
+	synchronized void foundBusy(Firing firing, boolean ownLock) {
+		this.blocked |= !ownLock;
+		if (!this.blocked) {
+			this.busy = Math.max(this.busy, dueTime(firing));
+		}
 	}
 
 	private static long dueTime(Firing firing) {

@@ -3,6 +3,7 @@ package io.distributedlock.job;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
@@ -100,6 +101,28 @@ class JobGaugesTests {
 		this.job.until(70);
 		this.job.loseRecord();
 		assertThat(a.overdueMinutes() + b.overdueMinutes()).isZero();
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "cron", "trigger", "rate", "delay" })
+	void newJobWhoseSecondLockIsAlwaysBusyIsOverdueUntilItRuns(String kind) {
+		List<Instance> instances = List.of(this.job.start(schedule(kind)), this.job.startInCode(schedule(kind)));
+		instances.forEach((instance) -> instance.busyLock = "stock");
+		this.job.until(370);
+		assertThat(instances).allSatisfy((instance) -> assertThat(instance.overdueMinutes()).isGreaterThan(120));
+		instances.get(0).busyLock = null;
+		this.job.until(430);
+		assertThat(instances).allSatisfy((instance) -> assertThat(instance.overdueMinutes()).isZero());
+	}
+
+	@Test
+	void instanceThatHoldsTheJobsLockWhileItWaitsForTheSecondOneExcusesNoRun() {
+		Instance a = this.job.start(schedule("cron"));
+		a.busyLock = "stock";
+		this.job.until(70);
+		a.busyLock = "job";
+		this.job.until(190);
+		assertThat(a.overdueMinutes()).isEqualTo(130);
 	}
 
 	@Test

@@ -11,6 +11,7 @@ import java.util.function.UnaryOperator;
 
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
+import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.engine.LockSettings;
@@ -145,6 +146,11 @@ final class SimulatedJob implements AutoCloseable {
 		 */
 		boolean blocked;
 
+		/**
+		 * The key of a lock that refuses each call, as if another caller held it.
+		 */
+		String busyLock;
+
 		final JobDefinition job;
 
 		private final Method method;
@@ -201,6 +207,9 @@ final class SimulatedJob implements AutoCloseable {
 			JobRun next = this.jobs.begin(this.job, SPEC, Firing.current(this.jobs), OnStoreFailure.THROW, true);
 			try {
 				JobRegistry.await(next.prepare());
+				if (this.busyLock != null) {
+					throw new LockNotAcquiredException(this.busyLock, Duration.ZERO, null);
+				}
 				this.lease = JobRegistry.await(this.world.locks.acquireAsync(next.spec()));
 				JobRegistry.await(next.claim(List.of(this.lease)));
 				this.run = next;
