@@ -84,6 +84,8 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 
 	private final UnfinishedTasks unfinished = new UnfinishedTasks();
 
+	private final LateEnds lateEnds = new LateEnds(this::nanoTime);
+
 	private final LockWarnings definitions = new LockWarnings();
 
 	private volatile @Nullable Runnable restoreScheduler;
@@ -259,9 +261,14 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 		}
 	}
 
+	/**
+	 * Log all that the stop gives up. The JVM may end before any background thread would.
+	 */
 	@Override
 	public void destroy() {
 		this.unfinished.report();
+		this.lateEnds.report();
+		this.warnings.summarize();
 	}
 
 	/**
@@ -361,6 +368,14 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 
 	TaskRegistry tasks() {
 		return this.tasks;
+	}
+
+	UnfinishedTasks unfinished() {
+		return this.unfinished;
+	}
+
+	LateEnds lateEnds() {
+		return this.lateEnds;
 	}
 
 	LockTemplate template() {

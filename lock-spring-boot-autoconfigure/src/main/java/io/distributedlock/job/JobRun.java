@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 import io.distributedlock.InternalApi;
@@ -21,8 +20,6 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.internal.Futures;
-import io.distributedlock.internal.LockTimer;
 import io.distributedlock.job.AttemptHistory.Attempt;
 import io.distributedlock.job.AttemptHistory.Seen;
 import io.distributedlock.job.Firing.Kind;
@@ -59,8 +56,6 @@ public final class JobRun {
 	 * For how long a write in the background may hold a lock.
 	 */
 	private static final long WRITE_LOCK_TTL = Duration.ofSeconds(5).toMillis();
-
-	private static final long WRITE_PAUSE = TimeUnit.MILLISECONDS.toNanos(250);
 
 	private static final CompletableFuture<Boolean> NOTHING_TO_DO = CompletableFuture.completedFuture(false);
 
@@ -329,7 +324,7 @@ public final class JobRun {
 		}
 		boolean leftToOthers = !this.notDue && isLeftToOthers(reason);
 		if (busy) {
-			this.history.foundBusy(this.firing, leftToOthers);
+			this.history.foundBusy(this.firing, leftToOthers || isOwnLockBusy(reason));
 		}
 		if (leftToOthers) {
 			see(this.found, false);
@@ -353,8 +348,11 @@ public final class JobRun {
 			return false;
 		}
 		Chance lock = (snapshot != null) ? chanceOfLock(snapshot) : Chance.OPEN;
-		return lock == Chance.BUSY || (lock == Chance.OPEN && reason instanceof LockNotAcquiredException busy
-				&& busy.getKey().equals(key()));
+		return lock == Chance.BUSY || (lock == Chance.OPEN && isOwnLockBusy(reason));
+	}
+
+	private boolean isOwnLockBusy(LockException reason) {
+		return reason instanceof LockNotAcquiredException busy && busy.getKey().equals(key());
 	}
 
 	/**
@@ -399,31 +397,10 @@ public final class JobRun {
 				run.attempt().copy = copy;
 			}
 			if (unavailable != null || !held) {
-				writeLater(copy, (unavailable != null) ? leaseEnd : this.jobs.nanoTime(), unavailable);
+				this.jobs.lateEnds().add(copy, (unavailable != null) ? leaseEnd : this.jobs.nanoTime(), unavailable);
 			}
 			return true;
 		});
-	}
-
-	/**
-	 * Write the end of a run when the store replies again. The caller does not wait for
-	 * that, as it may be the only thread of the scheduler.
-	 * @param deadline when to give up, by the monotonic clock
-	 * @param failure why the last write has failed, or null if the lock was not held
-	 */
-	@SuppressWarnings("FutureReturnValueIgnored")
-	private void writeLater(RecordCopy copy, long deadline, @Nullable Throwable failure) {
-		if (this.jobs.nanoTime() - deadline >= 0 || !this.jobs.template().isRunning()) {
-			logger.warn("The end of job '%s' was not recorded, so the run may show as died: %s".formatted(
-					LockException.printable(key()),
-					(failure != null) ? Futures.unwrap(failure).getMessage() : "it has lost its lock"));
-			return;
-		}
-		LockTimer.SHARED.schedule(() -> copy.restore().whenComplete((written, unavailable) -> {
-			if (unavailable != null || !written) {
-				writeLater(copy, deadline, unavailable);
-			}
-		}), WRITE_PAUSE);
 	}
 
 	/**

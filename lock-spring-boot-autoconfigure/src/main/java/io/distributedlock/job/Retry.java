@@ -9,7 +9,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
+import java.util.concurrent.locks.ReentrantLock;
 
 import io.distributedlock.LockException;
 import io.distributedlock.internal.CompletionThreads;
@@ -68,6 +68,11 @@ final class Retry {
 	 * open keys are watched for the sake of the warning.
 	 */
 	private final Set<String> refusedKeys = new HashSet<>();
+
+	/**
+	 * Keeps a stop and a check from warning of the same keys.
+	 */
+	private final ReentrantLock givingUp = new ReentrantLock();
 
 	private Firing firing;
 
@@ -131,6 +136,7 @@ final class Retry {
 
 	private synchronized void checkLater() {
 		this.checkPlanned = !this.open.isEmpty();
+		this.jobs.unfinished().setOpen(this, this.checkPlanned);
 		if (this.checkPlanned) {
 			LockTimer.SHARED.schedule(() -> CHECKS.execute(this::check), this.pause);
 			this.pause = Math.min(2 * this.pause, LONGEST_PAUSE);
@@ -261,21 +267,37 @@ final class Retry {
 		if (runs.isEmpty()) {
 			return true;
 		}
-		JobRun first = runs.get(0);
-		String reason = reasonToGiveUp(first, executing);
-		if (reason != null && forget(runs)) {
-			logger.warn(("Job '%s' is not tried again for its due time %s, because %s.%s Check at the endpoint "
-					+ "'locks' whether another instance has run it.")
-				.formatted(LockException.printable(first.key()), first.firing().dueTime(), reason, otherKeys(runs)));
+		String reason = reasonToGiveUp(runs.get(0), executing);
+		if (reason != null) {
+			giveUp(reason);
 		}
 		return reason != null;
 	}
 
 	/**
-	 * Return false if another thread has forgotten the runs first.
+	 * Warn of the open keys, and only then forget them, so that a stop cannot overlook a
+	 * warning that is still to be logged.
 	 */
-	private synchronized boolean forget(List<JobRun> runs) {
-		return this.open.keySet().removeAll(runs.stream().map(JobRun::key).collect(Collectors.toSet()));
+	private void giveUp(String reason) {
+		this.givingUp.lock();
+		try {
+			List<JobRun> runs = openRuns();
+			if (!runs.isEmpty()) {
+				JobRun first = runs.get(0);
+				logger.warn(("Job '%s' is not tried again for its due time %s, because %s.%s Check at the endpoint "
+						+ "'locks' whether another instance has run it.")
+					.formatted(LockException.printable(first.key()), first.firing().dueTime(), reason,
+							otherKeys(runs)));
+				forget(runs);
+			}
+		}
+		finally {
+			this.givingUp.unlock();
+		}
+	}
+
+	private synchronized void forget(List<JobRun> runs) {
+		runs.forEach((run) -> this.open.remove(run.key()));
 	}
 
 	private static String otherKeys(List<JobRun> runs) {

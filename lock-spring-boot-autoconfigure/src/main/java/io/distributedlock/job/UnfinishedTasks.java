@@ -2,8 +2,10 @@ package io.distributedlock.job;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
@@ -13,9 +15,9 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Warns if the application stops while a task still has keys of a job to run, such as the
- * remaining tenants of a loop. It does so on the thread that closes the application
- * context, because the JVM may end right afterwards.
+ * Warns if the application stops while a {@link Retry} is open, or while a task still has
+ * keys of a job to run, such as the remaining tenants of a loop. It does so on the thread
+ * that closes the application context, because the JVM may end right afterwards.
  */
 final class UnfinishedTasks {
 
@@ -29,6 +31,17 @@ final class UnfinishedTasks {
 	private static final long POLL_MILLIS = 10;
 
 	private final Map<PlannedTask, LastCall> lastCalls = new ConcurrentHashMap<>();
+
+	private final Set<Retry> retries = ConcurrentHashMap.newKeySet();
+
+	void setOpen(Retry retry, boolean open) {
+		if (open) {
+			this.retries.add(retry);
+		}
+		else {
+			this.retries.remove(retry);
+		}
+	}
 
 	void called(PlannedTask task, JobRun run) {
 		if (!this.lastCalls.containsKey(task)) {
@@ -51,10 +64,10 @@ final class UnfinishedTasks {
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 		}
+		List<Retry> reported = this.retries.stream().filter(Retry::stopNow).toList();
 		for (LastCall call : this.lastCalls.values()) {
 			Firing firing = call.run().firing();
-			Retry retry = firing.attempts().retry();
-			if ((retry == null || !retry.stopNow()) && call.isInLoop()) {
+			if (!reported.contains(firing.attempts().retry()) && call.isInLoop()) {
 				logger.warn(("The application stops before the end of the task that has called job '%s' for its due "
 						+ "time %s, so any key that the task has not reached is left out. Check at the endpoint "
 						+ "'locks' whether another instance has run those keys.")

@@ -1,10 +1,14 @@
 package io.distributedlock.job;
 
+import java.time.Duration;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 
+import io.distributedlock.LockOperations;
 import io.distributedlock.actuate.endpoint.LockDescriptors;
 import io.distributedlock.actuate.endpoint.LocksEndpoint;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.autoconfigure.DistributedLockProperties;
 import io.distributedlock.autoconfigure.LockMetricsAutoConfiguration;
 import io.distributedlock.autoconfigure.LockObservationAutoConfiguration;
 import io.distributedlock.autoconfigure.LockRegistryAutoConfiguration;
@@ -44,6 +48,19 @@ final class JobApplication {
 		context.register(JobApplication.class);
 		context.refresh();
 		return context;
+	}
+
+	/**
+	 * Replace the monotonic clock of the jobs.
+	 */
+	static void setClock(GenericApplicationContext beans, LongSupplier nanoTime) {
+		beans.addBeanFactoryPostProcessor((factory) -> {
+			JobRegistry jobs = new JobRegistry(() -> factory.getBean(LockOperations.class),
+					() -> Duration.ofSeconds(20),
+					() -> factory.getBean(DistributedLockProperties.class).getJobGracePeriod(), nanoTime);
+			factory.registerSingleton("distributedLockJobs", jobs);
+			beans.getDefaultListableBeanFactory().registerDisposableBean("distributedLockJobs", jobs);
+		});
 	}
 
 	static JobStatus status(ApplicationContext context, String name) {

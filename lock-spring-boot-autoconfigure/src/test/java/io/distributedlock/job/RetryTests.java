@@ -25,7 +25,6 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ScheduledLock;
-import io.distributedlock.autoconfigure.DistributedLockProperties;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LeaseRequest;
@@ -464,6 +463,21 @@ class RetryTests {
 	}
 
 	@Test
+	void outcomeThatAStopGivesUpIsReportedOnceBeforeTheContextIsClosed(CapturedOutput output) {
+		ManualScheduler scheduler = start("distributed-lock.ttl=10m");
+		this.now = SIX;
+		this.body = (name) -> this.down = true;
+		scheduler.fire("daily");
+		// The next attempt is a whole pause away
+		int refused = this.refusals.get();
+		patiently().until(() -> this.refusals.get() > refused);
+		this.instances.get(0).close();
+		assertThat(output).containsOnlyOnce("The end of job 'daily' was not recorded");
+		await().during(Duration.ofMillis(600))
+			.untilAsserted(() -> assertThat(output).containsOnlyOnce("The end of job 'daily' was not recorded"));
+	}
+
+	@Test
 	void lateOutcomeLeavesTheRecordOfALaterRun() {
 		JobRequests store = new JobRequests(this.memory, this.memory.jobRecords(), "job", Duration.ofMinutes(1),
 				() -> true);
@@ -524,10 +538,7 @@ class RetryTests {
 		ManualScheduler scheduler = new ManualScheduler(() -> this.now);
 		this.instances.add(JobApplication.start((beans) -> {
 			beans.registerBean(LockStore.class, () -> failing(LockStore.class, this.memory));
-			beans.addBeanFactoryPostProcessor((factory) -> factory.registerSingleton("distributedLockJobs",
-					new JobRegistry(() -> factory.getBean(LockOperations.class), () -> Duration.ofSeconds(20),
-							() -> factory.getBean(DistributedLockProperties.class).getJobGracePeriod(),
-							() -> System.nanoTime() + this.ahead.get())));
+			JobApplication.setClock(beans, () -> System.nanoTime() + this.ahead.get());
 			beans.registerBean(ManualScheduler.class, () -> scheduler);
 			beans.registerBean("taskExecutor", SyncTaskExecutor.class);
 			beans.registerBean(LockFailureListener.class, () -> (failure) -> this.failures.incrementAndGet());

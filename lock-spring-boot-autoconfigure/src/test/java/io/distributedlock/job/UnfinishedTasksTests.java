@@ -98,14 +98,30 @@ class UnfinishedTasksTests {
 
 	@Test
 	void retryThatAStopEndsIsReported(CapturedOutput output) {
-		LockStore store = mock(LockStore.class, AdditionalAnswers.delegatesTo(new MemoryLockStore()));
-		willReturn(CompletableFuture.failedFuture(new LockStoreException("Down on purpose", null))).given(store)
-			.acquire(any(), anyBoolean());
-		start(store);
+		start(failingStore());
 		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> this.scheduler.fire("billAll"));
 		this.context.close();
-		await().atMost(Duration.ofMinutes(1)).until(() -> !warnings(output).isEmpty());
 		assertThat(warnings(output)).singleElement().asString().contains("Job 'billing::a'", "the application stops");
+	}
+
+	@Test
+	void retryIsAlsoReportedIfItsTaskHasFiredAgain(CapturedOutput output) {
+		start(failingStore());
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> this.scheduler.fire("billAll"));
+		this.now = DUE.plus(Duration.ofDays(1));
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> this.scheduler.fire("billAll"));
+		this.context.close();
+		assertThat(warnings(output)).singleElement().asString().contains("Job 'billing::a' is not tried again");
+	}
+
+	@Test
+	void warningsThatWaitForTheirSummaryAreLoggedBeforeTheContextIsClosed(CapturedOutput output) {
+		start(failingStore());
+		this.loop = (billing) -> TENANTS.forEach((tenant) -> assertThatExceptionOfType(LockStoreException.class)
+			.isThrownBy(() -> billing.remind(tenant)));
+		this.scheduler.fire("billAll");
+		this.context.close();
+		assertThat(warnings(output)).hasSize(2).last().asString().contains("Job 'reminder::e'", "and 3 more like this");
 	}
 
 	@Test
@@ -127,6 +143,13 @@ class UnfinishedTasksTests {
 		this.scheduler.fire("billAll");
 		assertThat(this.billed).isEqualTo(TENANTS);
 		assertThat(warnings(output)).isEmpty();
+	}
+
+	private static LockStore failingStore() {
+		LockStore store = mock(LockStore.class, AdditionalAnswers.delegatesTo(new MemoryLockStore()));
+		willReturn(CompletableFuture.failedFuture(new LockStoreException("Down on purpose", null))).given(store)
+			.acquire(any(), anyBoolean());
+		return store;
 	}
 
 	private CompletableFuture<Void> pauseAfterTwoTenants(Runnable pause) {
@@ -186,6 +209,10 @@ class UnfinishedTasksTests {
 		@ScheduledLock(name = "billing", key = "#p0", retryCallingTask = true)
 		void bill(String tenant) {
 			this.billed.add(tenant);
+		}
+
+		@ScheduledLock(name = "reminder", key = "#p0")
+		void remind(String tenant) {
 		}
 
 	}
