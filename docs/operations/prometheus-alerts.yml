@@ -1,10 +1,19 @@
 # Alert rules for distributed locks. Change the limits to what your locks are for.
 # A lock that is busy is no failure by itself: a scheduled job that runs on one of several instances finds it busy on all others.
+#
+# A counter often appears with its first events already counted, and increase() and rate() overlook those. So the rules count with
+#   x unless last_over_time(x[5m] offset 5m) or increase(x[5m])
+# which is the whole value of a series that is new, and the increase of any other. A series also counts as new after five minutes without a scrape.
 groups:
   - name: distributed-locks
     rules:
       - alert: LockLost
-        expr: sum by (name) (increase(distributed_lock_lost_total[5m])) > 0
+        expr: >-
+          sum by (name) (
+            distributed_lock_lost_total
+            unless last_over_time(distributed_lock_lost_total[5m] offset 5m)
+            or increase(distributed_lock_lost_total[5m])
+          ) > 0
         labels:
           severity: warning
         annotations:
@@ -13,8 +22,15 @@ groups:
 
       - alert: LockRenewalsFail
         expr: >-
-          sum by (name) (rate(distributed_lock_renewals_total{outcome="failed"}[5m]))
-          > sum by (name) (rate(distributed_lock_renewals_total{outcome="renewed"}[5m]))
+          sum by (name) (
+            distributed_lock_renewals_total{outcome="failed"}
+            unless last_over_time(distributed_lock_renewals_total{outcome="failed"}[5m] offset 5m)
+            or increase(distributed_lock_renewals_total{outcome="failed"}[5m])
+          ) > sum by (name) (
+            distributed_lock_renewals_total{outcome="renewed"}
+            unless last_over_time(distributed_lock_renewals_total{outcome="renewed"}[5m] offset 5m)
+            or increase(distributed_lock_renewals_total{outcome="renewed"}[5m])
+          )
         for: 1m
         labels:
           severity: warning
@@ -24,8 +40,15 @@ groups:
 
       - alert: LockStoreFails
         expr: >-
-          sum(rate(distributed_lock_acquire_seconds_count{outcome=~"unavailable|failed"}[5m]))
-          / sum(rate(distributed_lock_acquire_seconds_count[5m])) > 0.05
+          sum(
+            distributed_lock_acquire_seconds_count{outcome=~"unavailable|failed"}
+            unless last_over_time(distributed_lock_acquire_seconds_count{outcome=~"unavailable|failed"}[5m] offset 5m)
+            or increase(distributed_lock_acquire_seconds_count{outcome=~"unavailable|failed"}[5m])
+          ) / sum(
+            distributed_lock_acquire_seconds_count
+            unless last_over_time(distributed_lock_acquire_seconds_count[5m] offset 5m)
+            or increase(distributed_lock_acquire_seconds_count[5m])
+          ) > 0.05
         for: 2m
         labels:
           severity: critical
@@ -34,8 +57,12 @@ groups:
           description: Redis does not reply, or refuses. The health of distributedLock and the logs say why.
 
       - alert: LockStoreRefuses
-        expr: sum(increase(distributed_lock_store_errors_total{error="refused"}[5m])) > 0
-        for: 5m
+        expr: >-
+          sum(
+            distributed_lock_store_errors_total{error="refused"}
+            unless last_over_time(distributed_lock_store_errors_total{error="refused"}[5m] offset 5m)
+            or increase(distributed_lock_store_errors_total{error="refused"}[5m])
+          ) > 0
         labels:
           severity: warning
         annotations:
@@ -44,8 +71,15 @@ groups:
 
       - alert: LockedCallsFail
         expr: >-
-          sum by (name) (rate(distributed_lock_failures_total{outcome="thrown"}[10m]))
-          / sum by (name) (rate(distributed_lock_acquire_seconds_count[10m])) > 0.1
+          sum by (name) (
+            distributed_lock_failures_total{outcome="thrown"}
+            unless last_over_time(distributed_lock_failures_total{outcome="thrown"}[5m] offset 10m)
+            or increase(distributed_lock_failures_total{outcome="thrown"}[10m])
+          ) / sum by (name) (
+            distributed_lock_acquire_seconds_count
+            unless last_over_time(distributed_lock_acquire_seconds_count[5m] offset 10m)
+            or increase(distributed_lock_acquire_seconds_count[10m])
+          ) > 0.1
         for: 10m
         labels:
           severity: warning
@@ -56,7 +90,12 @@ groups:
             run while another one does, set onContention = SKIP.
 
       - alert: LockedMethodsRunUnlocked
-        expr: sum by (name) (increase(distributed_lock_failures_total{outcome="unlocked"}[5m])) > 0
+        expr: >-
+          sum by (name) (
+            distributed_lock_failures_total{outcome="unlocked"}
+            unless last_over_time(distributed_lock_failures_total{outcome="unlocked"}[5m] offset 5m)
+            or increase(distributed_lock_failures_total{outcome="unlocked"}[5m])
+          ) > 0
         labels:
           severity: warning
         annotations:
@@ -123,7 +162,7 @@ groups:
           severity: warning
         annotations:
           summary: Job {{ $labels.name }} is overdue
-          description: No instance has started the due run. The previous run may hang, another task may block the scheduler, or the task that calls the job may throw an exception. See /actuator/locks?scope=jobs.
+          description: No instance has started the due run. The previous run may hang, a second lock may be busy, another task may block the scheduler, or the task that calls the job may throw an exception. See /actuator/locks?scope=jobs.
 
       - alert: ScheduledJobFailed
         expr: max by (name) (distributed_lock_job_failed) > 0

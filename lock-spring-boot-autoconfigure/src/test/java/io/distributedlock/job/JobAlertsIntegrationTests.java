@@ -1,20 +1,13 @@
 package io.distributedlock.job;
 
-import java.io.File;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.function.IntPredicate;
-import java.util.stream.Stream;
 
 import io.distributedlock.job.SimulatedJob.Instance;
+import io.distributedlock.metrics.AlertRules;
 import io.distributedlock.metrics.JobMeters;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
@@ -25,7 +18,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 /**
  * Prometheus evaluates the shipped alert rules on what two instances expose. They are
@@ -35,17 +27,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 @Tag("boot-neutral")
 class JobAlertsIntegrationTests {
 
-	private static final Path RULES = Path.of("..", "docs", "operations", "prometheus-alerts.yml").toAbsolutePath();
-
-	private static final Optional<Path> PROMTOOL = Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
-		.map((directory) -> Path.of(directory, "promtool"))
-		.filter(Files::isExecutable)
-		.findFirst();
-
 	@AutoClose
 	private final SimulatedJob job = new SimulatedJob();
 
-	private final Map<String, List<String>> series = new LinkedHashMap<>();
+	private final AlertRules rules = new AlertRules();
 
 	private List<Instance> instances;
 
@@ -56,7 +41,7 @@ class JobAlertsIntegrationTests {
 
 	@BeforeAll
 	static void needsPromtool() {
-		assumeTrue(PROMTOOL.isPresent(), "No promtool is installed");
+		AlertRules.assumePromtool();
 	}
 
 	@Test
@@ -118,45 +103,18 @@ class JobAlertsIntegrationTests {
 				// New meters have no reading left from the minute before
 				PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
 				new JobMeters(this.instances.get(i).jobs).bindTo(registry);
-				for (String line : registry.scrape().lines().filter((each) -> !each.startsWith("#")).toList()) {
-					String[] sample = line.replace("{", "{instance=\"" + i + "\",").split(" ", -1);
-					this.series.computeIfAbsent(sample[0], (name) -> new ArrayList<>()).add(sample[1]);
-				}
+				this.rules.scrape(this.minutes, i, registry);
 			}
 		}
 	}
 
 	private void assertAlerts(IntPredicate failed, IntPredicate overdue) throws IOException, InterruptedException {
-		assertThat(this.series).hasSize(3 * this.instances.size());
-		StringBuilder test = new StringBuilder(
-				"rule_files: ['%s']\nevaluation_interval: 1m\ntests:\n- interval: 1m\n  input_series:\n"
-					.formatted(RULES));
-		this.series.forEach((name, values) -> test
-			.append("  - {series: '%s', values: '%s'}\n".formatted(name, String.join(" ", values))));
-		test.append("  promql_expr_test:\n");
+		assertThat(this.rules.numberOfSeries()).isEqualTo(3 * this.instances.size());
 		for (int minute = 0; minute < this.minutes; minute++) {
-			test.append(expectation("ScheduledJobFailed", minute, failed.test(minute)));
-			test.append(expectation("ScheduledJobOverdue", minute, overdue.test(minute)));
+			this.rules.expect("ScheduledJobFailed", "name=\"job\",", minute, failed.test(minute));
+			this.rules.expect("ScheduledJobOverdue", "name=\"job\",", minute, overdue.test(minute));
 		}
-		Path file = Files.writeString(this.directory.resolve("test.yml"), test);
-		Path output = this.directory.resolve("output");
-		Process promtool = new ProcessBuilder(PROMTOOL.orElseThrow().toString(), "test", "rules", file.toString())
-			.redirectErrorStream(true)
-			.redirectOutput(output.toFile())
-			.start();
-		try {
-			assertThat(promtool.waitFor(3, TimeUnit.MINUTES)).isTrue();
-			assertThat(promtool.exitValue()).as(Files.readString(output)).isZero();
-		}
-		finally {
-			promtool.destroyForcibly();
-		}
-	}
-
-	private static String expectation(String alert, int minute, boolean firing) {
-		return ("  - {expr: 'count(ALERTS{alertname=\"%s\",alertstate=\"firing\",name=\"job\"}) or vector(0)', "
-				+ "eval_time: %dm, exp_samples: [{labels: '{}', value: %d}]}\n")
-			.formatted(alert, minute, firing ? 1 : 0);
+		this.rules.verify(this.directory);
 	}
 
 }

@@ -1,6 +1,8 @@
 package io.distributedlock.metrics;
 
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -76,7 +78,7 @@ class OperationsDocumentsTests {
 		.withPropertyValues("management.metrics.observations.include-active-long-task-timer=true");
 
 	@BeforeAll
-	void scrape() {
+	void scrape() throws IOException {
 		this.contextRunner.withPropertyValues("distributed-lock.store=memory").withBean(Report.class).run((context) -> {
 			LockOperations locks = context.getBean(LockOperations.class);
 			LockSpec spec = LockSpec.ofKey("k").withName("orders").withWaitTime(Duration.ZERO);
@@ -88,10 +90,20 @@ class OperationsDocumentsTests {
 			}
 			read(context.getBean(PrometheusMeterRegistry.class).scrape());
 		});
-		this.contextRunner
-			.withPropertyValues(
-					"distributed-lock.redlock.nodes=redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3")
-			.run((context) -> read(context.getBean(PrometheusMeterRegistry.class).scrape()));
+		try (Socket a = new Socket(); Socket b = new Socket(); Socket c = new Socket()) {
+			this.contextRunner
+				.withPropertyValues("distributed-lock.redlock.nodes="
+						+ String.join(",", nodeThatIsDown(a), nodeThatIsDown(b), nodeThatIsDown(c)))
+				.run((context) -> read(context.getBean(PrometheusMeterRegistry.class).scrape()));
+		}
+	}
+
+	/**
+	 * Reserve a port on which nothing listens.
+	 */
+	private static String nodeThatIsDown(Socket socket) throws IOException {
+		socket.bind(new InetSocketAddress("127.0.0.1", 0));
+		return "redis://127.0.0.1:" + socket.getLocalPort();
 	}
 
 	private void read(String text) {

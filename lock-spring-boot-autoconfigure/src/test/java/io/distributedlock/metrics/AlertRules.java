@@ -1,0 +1,101 @@
+package io.distributedlock.metrics;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+/**
+ * Lets Prometheus evaluate the shipped alert rules on scrapes that are a minute apart.
+ */
+public final class AlertRules {
+
+	private static final Path RULES = Path.of("..", "docs", "operations", "prometheus-alerts.yml").toAbsolutePath();
+
+	private static final Optional<Path> PROMTOOL = Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
+		.map((directory) -> Path.of(directory, "promtool"))
+		.filter(Files::isExecutable)
+		.findFirst();
+
+	private final Map<String, List<String>> series = new LinkedHashMap<>();
+
+	private final StringBuilder expectations = new StringBuilder();
+
+	public static void assumePromtool() {
+		assumeTrue(PROMTOOL.isPresent(), "No promtool is installed");
+	}
+
+	/**
+	 * Add the library's samples of one scrape. A series has no value before the first
+	 * scrape that contains it.
+	 */
+	public void scrape(int minute, int instance, PrometheusMeterRegistry registry) {
+		registry.scrape().lines().filter((line) -> line.startsWith("distributed_lock_")).forEach((line) -> {
+			int space = line.lastIndexOf(' ');
+			String name = line.substring(0, space);
+			String label = "instance=\"" + instance + "\"";
+			List<String> values = this.series.computeIfAbsent(
+					name.contains("{") ? name.replace("{", "{" + label + ",") : name + "{" + label + "}",
+					(key) -> new ArrayList<>());
+			values.addAll(Collections.nCopies(minute - values.size(), "_"));
+			values.add(line.substring(space + 1));
+		});
+	}
+
+	/**
+	 * End all series, as Prometheus does when the scrape after the last one fails.
+	 */
+	void failScrape() {
+		this.series.values().forEach((values) -> values.add("stale"));
+	}
+
+	public int numberOfSeries() {
+		return this.series.size();
+	}
+
+	/**
+	 * Expect that an alert fires once or not at all.
+	 * @param labels further selectors of the alert, each followed by a comma
+	 */
+	public void expect(String alert, String labels, int minute, boolean firing) {
+		this.expectations.append(("  - {expr: 'count(ALERTS{%salertname=\"%s\",alertstate=\"firing\"}) or vector(0)', "
+				+ "eval_time: %dm, exp_samples: [{labels: '{}', value: %d}]}\n")
+			.formatted(labels, alert, minute, firing ? 1 : 0));
+	}
+
+	public void verify(Path directory) throws IOException, InterruptedException {
+		StringBuilder test = new StringBuilder(
+				"rule_files: ['%s']\nevaluation_interval: 1m\ntests:\n- interval: 1m\n  input_series:\n"
+					.formatted(RULES));
+		this.series.forEach((name, values) -> test
+			.append("  - {series: '%s', values: '%s'}\n".formatted(name, String.join(" ", values))));
+		test.append("  promql_expr_test:\n").append(this.expectations);
+		Path file = Files.writeString(directory.resolve("test.yml"), test);
+		Path output = directory.resolve("output");
+		Process promtool = new ProcessBuilder(PROMTOOL.orElseThrow().toString(), "test", "rules", file.toString())
+			.redirectErrorStream(true)
+			.redirectOutput(output.toFile())
+			.start();
+		try {
+			assertThat(promtool.waitFor(3, TimeUnit.MINUTES)).isTrue();
+			assertThat(promtool.exitValue()).as(Files.readString(output)).isZero();
+		}
+		finally {
+			promtool.destroyForcibly();
+		}
+	}
+
+}
