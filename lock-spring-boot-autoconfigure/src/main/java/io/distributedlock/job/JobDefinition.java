@@ -166,6 +166,14 @@ public final class JobDefinition {
 	}
 
 	/**
+	 * Return when the schedules are next due if a run begins at the given time.
+	 */
+	LongStream dueTimesAfter(long start) {
+		return LongStream.concat(nextCron(start).stream(),
+				Stream.concat(this.rates.stream(), this.delays.stream()).mapToLong((interval) -> start + interval));
+	}
+
+	/**
 	 * Return for how many milliseconds from the start of a run the lock must look busy to
 	 * instances that read no record. With cron they fire at about the same time. With a
 	 * fixed rate or delay they fire at any time until the next run.

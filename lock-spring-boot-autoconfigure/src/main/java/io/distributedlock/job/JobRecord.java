@@ -27,6 +27,11 @@ final class JobRecord {
 	static final String END = "end";
 
 	/**
+	 * How many milliseconds the last run took that ended before {@link #START}.
+	 */
+	static final String PREVIOUS = "previous";
+
+	/**
 	 * The type of the exception with which the last run ended.
 	 */
 	static final String ERROR = "error";
@@ -90,6 +95,15 @@ final class JobRecord {
 
 	LongStream numbers(String name) {
 		return Stream.of(text(name).split(",", -1)).filter(NUMBER.asMatchPredicate()).mapToLong(Long::parseLong);
+	}
+
+	/**
+	 * Return how many milliseconds the last run took whose end was recorded.
+	 */
+	OptionalLong lastDuration() {
+		OptionalLong end = number(END);
+		return end.isPresent() ? OptionalLong.of(end.getAsLong() - number(START).orElse(end.getAsLong()))
+				: number(PREVIOUS);
 	}
 
 	/**

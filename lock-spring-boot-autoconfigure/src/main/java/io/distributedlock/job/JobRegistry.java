@@ -86,6 +86,8 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 
 	private final LateEnds lateEnds = new LateEnds(this::nanoTime);
 
+	private final HungRuns hungRuns = new HungRuns(this::nanoTime, this.warnings);
+
 	private final LockWarnings definitions = new LockWarnings();
 
 	private volatile @Nullable Runnable restoreScheduler;
@@ -223,6 +225,10 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 				.formatted(LockException.printable(spec.key())));
 		}
 		return run;
+	}
+
+	public HungRuns hungRuns() {
+		return this.hungRuns;
 	}
 
 	/**

@@ -5,6 +5,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -133,6 +134,15 @@ public final class JobRun {
 	}
 
 	/**
+	 * Return how many milliseconds the previous run took on any instance, if the record
+	 * has shown that.
+	 */
+	OptionalLong previousDuration() {
+		Snapshot snapshot = this.found;
+		return new JobRecord((snapshot != null) ? snapshot.text() : "").lastDuration();
+	}
+
+	/**
 	 * Skip a firing that is not due, and remove an idle lock. If such a firing took the
 	 * lock just to read the record, a due one could find it busy.
 	 * @return a future that fails with a {@link LockNotAcquiredException} if the firing
@@ -256,6 +266,7 @@ public final class JobRun {
 				record.set(JobRecord.FAILURE,
 						record.number(JobRecord.END).orElse(record.number(JobRecord.START).orElse(0)));
 			}
+			record.lastDuration().ifPresent((millis) -> record.set(JobRecord.PREVIOUS, millis));
 			record.remove(JobRecord.END, JobRecord.ERROR, JobRecord.IDLE);
 			record.set(JobRecord.OWNER, owner);
 			record.set(JobRecord.START, snapshot.time());

@@ -56,6 +56,10 @@ final class KeyHistory {
 		return this.key;
 	}
 
+	Stream<PlannedTask> tasks() {
+		return this.tasks.keySet().stream();
+	}
+
 	/**
 	 * Add a task that runs this key at each execution.
 	 */

@@ -71,6 +71,11 @@ final class PeriodicTask extends PlannedTask {
 	}
 
 	@Override
+	OptionalLong expectedAfter(long time) {
+		return OptionalLong.of(time + interval());
+	}
+
+	@Override
 	OptionalLong nextDue(Progress progress) {
 		return OptionalLong.of(Math.max(inStore(this.first, progress.now()), progress.last(this.task) + interval()));
 	}

@@ -177,6 +177,14 @@ class PlannedTask {
 	}
 
 	/**
+	 * Return the first due time after the given time of day, or an estimate. This never
+	 * waits for the scheduler.
+	 */
+	OptionalLong expectedAfter(long time) {
+		return OptionalLong.empty();
+	}
+
+	/**
 	 * Return when the next run of a job is due.
 	 */
 	OptionalLong nextDue(Progress progress) {

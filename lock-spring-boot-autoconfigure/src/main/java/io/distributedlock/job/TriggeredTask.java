@@ -208,11 +208,12 @@ final class TriggeredTask extends PlannedTask {
 	}
 
 	/**
-	 * Return the first due time after the given one, or an estimate. While an execution
-	 * hangs, the scheduler plans nothing, and a trigger of the application must not be
-	 * asked out of turn, because it may have state.
+	 * The result is an estimate if the application has its own trigger. While an
+	 * execution hangs, the scheduler plans nothing, and such a trigger must not be asked
+	 * out of turn, because it may have state.
 	 */
-	private OptionalLong expectedAfter(long time) {
+	@Override
+	synchronized OptionalLong expectedAfter(long time) {
 		OptionalLong planned = plannedAfter(time);
 		if (this.last == null || isPlainCron()) {
 			return planned;

@@ -90,6 +90,10 @@ final class SimulatedJob implements AutoCloseable {
 		});
 	}
 
+	JobRecord record() {
+		return new JobRecord(this.records.read("job").toCompletableFuture().join().text());
+	}
+
 	void loseRecord() {
 		JobRecordStore old = this.records;
 		long lost = old.read("job").toCompletableFuture().join().version();

@@ -5,9 +5,11 @@ import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.job.Firing;
+import io.distributedlock.job.HungRuns;
 import io.distributedlock.job.JobDefinition;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.job.JobRun;
@@ -36,6 +38,21 @@ record JobCall(LockedCall call, @Nullable JobRun run) {
 			}
 		}
 		return new JobCall(new LockedCall(call.method(), specs, call.definitions()), run);
+	}
+
+	/**
+	 * Warn if this call hangs.
+	 * @see HungRuns#watch
+	 */
+	Consumer<@Nullable Object> watch(@Nullable JobRegistry jobs, Firing firing, @Nullable Thread thread) {
+		for (int i = 0; jobs != null && i < this.call.specs().size(); i++) {
+			JobDefinition job = this.call.definitions().get(i).job();
+			if (job != null) {
+				return jobs.hungRuns().watch(job, this.call.specs().get(i), firing, this.run, thread);
+			}
+		}
+		return (result) -> {
+		};
 	}
 
 	/**

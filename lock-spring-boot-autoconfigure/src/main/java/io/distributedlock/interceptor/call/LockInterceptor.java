@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
@@ -132,9 +133,15 @@ public final class LockInterceptor implements MethodInterceptor {
 		}
 		Firing firing = Firing.current(this.jobs);
 		JobCall job = JobCall.of(call, this.jobs, firing);
+		Consumer<@Nullable Object> endOfWatch = job.watch(this.jobs, firing, Thread.currentThread());
+		Object result = null;
 		try (Firing.Scope ignored = firing.inside().enter()) {
-			return run(invocation, job.call(),
+			result = run(invocation, job.call(),
 					(job.run() != null) ? new JobSteps(this.lockOperations, job.run(), this.completions) : this.steps);
+			return result;
+		}
+		finally {
+			endOfWatch.accept(result);
 		}
 	}
 

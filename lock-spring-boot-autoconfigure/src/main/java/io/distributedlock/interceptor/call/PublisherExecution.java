@@ -2,6 +2,7 @@ package io.distributedlock.interceptor.call;
 
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -100,9 +101,11 @@ record PublisherExecution(SingletonSupplier<LockOperations> lockOperations, Fail
 		Flux<Object> runs = Flux.deferContextual((context) -> {
 			Firing firing = ReactiveFirings.of(context, this.jobs);
 			JobCall job = JobCall.of(call, this.jobs, firing);
+			Consumer<@Nullable Object> endOfWatch = job.watch(this.jobs, firing, null);
 			return Flux
 				.from((job.run() != null) ? recorded(invocation, job.call(), job.run(), context)
 						: locked(invocation, job.call()))
+				.doFinally((signal) -> endOfWatch.accept(null))
 				.contextWrite((outer) -> ReactiveFirings.inside(outer, firing));
 		});
 		return call.method().result().many() ? runs : runs.singleOrEmpty();

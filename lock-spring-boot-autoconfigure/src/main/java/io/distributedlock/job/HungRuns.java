@@ -1,0 +1,149 @@
+package io.distributedlock.job;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+import io.distributedlock.InternalApi;
+import io.distributedlock.LockException;
+import io.distributedlock.LockSpec;
+import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.ReleasingFuture;
+import io.distributedlock.internal.Sweep;
+import io.distributedlock.internal.Warnings;
+import io.distributedlock.job.Firing.Kind;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Warns once of a run that holds up its schedule and has lasted for a minute, and for
+ * twice as long as the previous run. The lock of such a run is renewed, so the job stops
+ * on all instances without any failure.
+ * <p>
+ * A timer looks at the runs, because nothing else may happen: the run can block the only
+ * thread of the scheduler, and a fixed delay fires only after the run's end.
+ *
+ * @since 0.1.0
+ * @hidden
+ */
+@InternalApi
+public final class HungRuns {
+
+	private static final Log logger = LogFactory.getLog(HungRuns.class);
+
+	private static final long SHORTEST_MILLIS = Duration.ofMinutes(1).toMillis();
+
+	private static final long CHECK_INTERVAL = Duration.ofSeconds(1).toNanos();
+
+	private final Set<Watched> watched = ConcurrentHashMap.newKeySet();
+
+	/**
+	 * The milliseconds of each job's longest call on this instance. They stand in for the
+	 * previous run if no record has it. The last call would not do, as it may have
+	 * skipped the run.
+	 */
+	private final Map<JobDefinition, Long> longestCalls = new ConcurrentHashMap<>();
+
+	private final LongSupplier nanoTime;
+
+	private final Warnings warnings;
+
+	private final Sweep sweep;
+
+	HungRuns(LongSupplier nanoTime, Warnings warnings) {
+		this.nanoTime = nanoTime;
+		this.warnings = warnings;
+		this.sweep = new Sweep(LockTimer.SHARED, nanoTime, this::check);
+	}
+
+	/**
+	 * Watch a call of a job until it ends.
+	 * @param job the job
+	 * @param spec its lock
+	 * @param firing the cause of the call
+	 * @param run its steps, or null if the job has no record
+	 * @param thread the thread that runs it, or null for a publisher
+	 * @return must be given the result of the call, or null, when the thread leaves it or
+	 * the publisher ends
+	 */
+	public Consumer<@Nullable Object> watch(JobDefinition job, LockSpec spec, Firing firing, @Nullable JobRun run,
+			@Nullable Thread thread) {
+		Watched call = new Watched(job, spec, firing, run, this.nanoTime.getAsLong(), new AtomicReference<>(thread));
+		this.watched.add(call);
+		this.sweep.by(call.start() + CHECK_INTERVAL);
+		return (result) -> {
+			call.thread().set(null);
+			if (result instanceof ReleasingFuture<?> future) {
+				CompletionStage<?> work = future;
+				work.whenComplete((value, failure) -> end(call));
+			}
+			else {
+				end(call);
+			}
+		};
+	}
+
+	private void end(Watched call) {
+		this.watched.remove(call);
+		this.longestCalls.merge(call.job(), elapsedMillis(call), Math::max);
+	}
+
+	void check() {
+		if (!this.watched.isEmpty()) {
+			this.sweep.by(this.nanoTime.getAsLong() + CHECK_INTERVAL);
+		}
+		for (Watched call : this.watched) {
+			long elapsed = elapsedMillis(call);
+			if (elapsed >= SHORTEST_MILLIS && elapsed >= 2 * previousMillis(call) && call.holdsUpSchedule(elapsed)
+					&& this.watched.remove(call)) {
+				Thread thread = call.thread().get();
+				this.warnings.warn(logger,
+						("Job '%s' has been running for %d s%s, and holds up its schedule. If it hangs, restart this "
+								+ "instance, and give its calls timeouts or set its maxHold.")
+							.formatted(LockException.printable(call.spec().key()), elapsed / 1000, (thread != null)
+									? " on thread '" + LockException.printable(thread.getName()) + "'" : ""),
+						"hung " + call.spec().name(), thread);
+			}
+		}
+	}
+
+	private long elapsedMillis(Watched call) {
+		return (this.nanoTime.getAsLong() - call.start()) / 1_000_000;
+	}
+
+	private long previousMillis(Watched call) {
+		OptionalLong recorded = (call.run() != null) ? call.run().previousDuration() : OptionalLong.empty();
+		return recorded.orElse(this.longestCalls.getOrDefault(call.job(), 0L));
+	}
+
+	private record Watched(JobDefinition job, LockSpec spec, Firing firing, @Nullable JobRun run, long start,
+			AtomicReference<@Nullable Thread> thread) {
+
+		/**
+		 * Return whether the job has become due again since this call began: by its own
+		 * schedule, or by that of a task that calls it.
+		 */
+		boolean holdsUpSchedule(long elapsed) {
+			long now = this.firing.localTime();
+			// A scheduler may fire a little before the due time that the call runs for
+			long since = Math.max(now - elapsed, (this.firing.kind() == Kind.CRON) ? this.firing.due() : 0);
+			Stream<PlannedTask> tasks = (this.run != null) ? this.run.history().tasks()
+					: Stream.ofNullable(this.firing.source());
+			return LongStream
+				.concat(this.job.dueTimesAfter(since),
+						tasks.flatMapToLong((task) -> task.expectedAfter(since).stream()))
+				.anyMatch((due) -> due <= now);
+		}
+
+	}
+
+}
