@@ -34,7 +34,8 @@ final class AsyncAcquireAll extends CompletableFuture<LockLeases> {
 	}
 
 	/**
-	 * Loops while steps complete at once, as a recursion would overflow the stack.
+	 * Acquire the locks that are not held yet. Steps that complete at once are taken in a
+	 * loop, as a recursion would overflow the stack.
 	 */
 	private void acquireMissing() {
 		CompletableFuture<Boolean> step;

@@ -46,8 +46,9 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 		.thenComparing(LockSpec::key, Comparator.reverseOrder());
 
 	/**
-	 * Chooses between two locks with one key. A key that the call names itself is never
-	 * hidden as the former spelling of another.
+	 * Puts first which of two specifications with one key is used: the one with fewer
+	 * permits, and then the one that the call names itself. So such a key is never hidden
+	 * as the former spelling of another.
 	 */
 	private static final Comparator<LockSpec> PREFERENCE = Comparator.comparingInt(LockSpec::permits)
 		.thenComparing(LockSpec::isAuxiliary);
@@ -69,9 +70,9 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 	}
 
 	/**
-	 * Give a lock another key. Its present key becomes a former one, which is always
-	 * held: applications have switched off the former keys of the first release, but
-	 * still run versions that use this one.
+	 * Give a lock another key. Its present key becomes a former one, which is held even
+	 * without {@code hold-former-keys}. Applications that have switched off the former
+	 * keys of the first release may still run versions that use this one.
 	 * @param spec the lock, as earlier versions spell it
 	 * @param key the whole key that users see
 	 * @return the lock with both keys
@@ -182,7 +183,9 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 		if (spec.formerKeys().equals(together)) {
 			return List.of(spec);
 		}
-		// A lease that is passed on would have a token from before the other grant
+		// The parts are fair, so that each grant comes from the store. A lease that is
+		// passed on in this JVM would have a fencing token from before the other part's
+		// grant
 		LockSpec fair = spec.withFair(true);
 		List<LockSpec> parts = new ArrayList<>();
 		parts.add(fair.withSpellings(spec.key(),

@@ -26,8 +26,8 @@ final class KeySyntax {
 	}
 
 	/**
-	 * Return whether a text begins with a name of the given length. A regular expression
-	 * would allocate for every lock.
+	 * Return whether a text begins with a name of the given length. This is a loop
+	 * because a regular expression would allocate memory for every lock.
 	 */
 	static boolean isName(String text, int length) {
 		for (int i = 0; i < length; i++) {

@@ -189,7 +189,8 @@ public final class KeyText {
 		if (value instanceof ZonedDateTime time) {
 			return time.toInstant().toString();
 		}
-		// A record with a toString() of its own has chosen its text
+		// Only the generated text of a record is normalized. A record with a toString()
+		// of its own has chosen its text
 		if (value instanceof Record record && !COMPONENTS.get(record.getClass()).isEmpty()
 				&& raw.startsWith(record.getClass().getSimpleName() + "[")
 				&& raw.equals(print(record, String::valueOf))) {

@@ -88,7 +88,8 @@ public class LeaseLock implements Lock {
 			if (!ex.isShared()) {
 				throw ex;
 			}
-			// As in the JDK. The other methods throw: the thread would wait for itself
+			// A reader that tries to write gets false, as with a ReentrantReadWriteLock.
+			// The methods that wait throw instead, as the thread would wait for itself
 			return false;
 		}
 	}

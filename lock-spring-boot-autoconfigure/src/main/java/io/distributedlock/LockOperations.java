@@ -232,9 +232,9 @@ public interface LockOperations {
 
 	/**
 	 * Throw an exception if the current thread has lost one of the locks that it acquired
-	 * and has not released. A thread without locks has lost none. Nor does a lease count
-	 * whose task has certainly ended, such as that of an earlier web request. Asks the
-	 * store only if {@link LockLease#isHeld()} does.
+	 * and has not released. A thread without locks has lost none. Leases from a task that
+	 * has certainly ended, such as an earlier web request, are ignored. Asks the store
+	 * only if {@link LockLease#isHeld()} does.
 	 * @throws LockLostException if it has lost one
 	 */
 	void ensureNoneLost();

@@ -65,8 +65,8 @@ final class LockSequence {
 	}
 
 	/**
-	 * Add the leases of the first locks of a batch. Requests behind a busy lock are
-	 * wasted, so the size of the next batch follows the success of this one.
+	 * Add the leases of the first locks of a batch. The size of the next batch depends on
+	 * how many of this one were free, because the requests behind a busy lock are wasted.
 	 */
 	void addBatch(List<LockLease> leases) {
 		leases.forEach(this::add);
@@ -116,7 +116,8 @@ final class LockSequence {
 	}
 
 	/**
-	 * Other leases may be test doubles that do not implement {@code isHeld()}.
+	 * Return whether a lease of this library is lost. Other leases count as held, as they
+	 * may be test doubles that do not implement {@code isHeld()}.
 	 */
 	private static boolean isLost(LockLease lease) {
 		return lease instanceof ThreadBoundLease && !lease.isHeld();
@@ -125,7 +126,8 @@ final class LockSequence {
 	private void discardStale() {
 		Set<String> stale = new HashSet<>();
 		this.held.forEach((index, lease) -> {
-			// A separate former key must be granted last, for its fencing token
+			// A separate former key is retaken whenever its current key is. It gives the
+			// fencing token, so it must be granted last
 			KeySpellings spellings = this.specs.get(index).spellings();
 			if ((lease instanceof ThreadBoundLease bound && !bound.isFresh())
 					|| (spellings != null && stale.contains(spellings.current()))) {

@@ -203,7 +203,7 @@ public final class LockSpec {
 	 */
 	public LockSpec withKey(@Nullable String key) {
 		if (this.options.spellings != null) {
-			// They belong to the previous key
+			// Drop the spellings, which belong to the previous key
 			return withSpellings(this.key, null).withKey(key);
 		}
 		String text = KeySyntax.checkKey(key);

@@ -8,9 +8,10 @@ import reactor.core.scheduler.Schedulers;
 import org.springframework.util.ClassUtils;
 
 /**
- * Recognizes the threads that must not block. The locks themselves need their timers and
- * the threads of the store's client: if one of them waited for a lock, it would hold up
- * its own reply and the renewal of all leases. Project Reactor marks others.
+ * Recognizes the threads that must not block. The library needs its timers and the
+ * threads of the store's client: if one of them waited for a lock, it would hold up its
+ * own reply and the renewal of all leases. The threads that Project Reactor marks as
+ * non-blocking must not block either.
  *
  * @since 0.1.0
  * @hidden

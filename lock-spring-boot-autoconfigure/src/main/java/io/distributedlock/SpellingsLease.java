@@ -48,9 +48,9 @@ final class SpellingsLease extends ThreadBoundLease {
 	}
 
 	/**
-	 * Earlier versions continue the tokens of the former spelling. It is granted last, so
-	 * they also rise for callers that hold only the current spelling, as far as the
-	 * tokens of both keys follow the same clock.
+	 * Return the fencing token of the former key, whose sequence earlier versions
+	 * continue. That key is granted last, so the tokens also rise for callers that hold
+	 * only the current key, as far as the tokens of both keys follow the same clock.
 	 */
 	@Override
 	public long fencingToken() {

@@ -26,7 +26,8 @@ public abstract class ThreadBoundLease implements LockLease {
 	protected final void enter() {
 		Chain chain = CHAIN.get();
 		if (chain == null) {
-			// An empty chain is kept, which is cheaper than a new one each time
+			// The thread keeps its chain when it is empty, which is cheaper than a new
+			// one for each lock
 			chain = new Chain();
 			CHAIN.set(chain);
 		}
@@ -114,8 +115,9 @@ public abstract class ThreadBoundLease implements LockLease {
 	}
 
 	/**
-	 * Let the next holder ask the store: this one uses a fencing token above those that
-	 * came with the lease.
+	 * Keep a lease from being passed on in this JVM, so that the next holder asks the
+	 * store. This holder uses a fencing token above those that came with the lease, so
+	 * the next one would otherwise get a lower token.
 	 * @param lease the lease
 	 * @hidden
 	 */

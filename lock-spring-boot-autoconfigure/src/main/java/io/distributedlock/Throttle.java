@@ -14,7 +14,8 @@ import org.springframework.util.Assert;
 final class Throttle {
 
 	/**
-	 * A slow reply must not outlast its lease. The release cuts it to the period.
+	 * The shortest time to live, so that the lease is not over before a slow reply
+	 * arrives. If the period is shorter, the release cuts the lock's time to it.
 	 */
 	private static final Duration MIN_LEASE = Duration.ofSeconds(2);
 

@@ -27,7 +27,8 @@ final class UnstableText {
 		.compile("(?:\\[[A-Z]|\\[L[^;@]++;|(?<![\\w$.])([\\w$.]++))@[0-9a-f]{1,8}(?![\\w.-])");
 
 	/**
-	 * A text may contain a shorter hash by chance.
+	 * The lowest identity hash that is looked for. A text may contain a shorter one by
+	 * chance.
 	 */
 	private static final int MIN_DISTINCTIVE_HASH = 0x10000;
 
@@ -61,7 +62,8 @@ final class UnstableText {
 			return false;
 		}
 		for (Class<?> type = value.getClass(); type != null; type = type.getSuperclass()) {
-			// The second form is that of Spring's ToStringCreator
+			// The text begins like that of Object.toString(), or of Spring's
+			// ToStringCreator
 			if ((at == type.getName().length() && text.startsWith(type.getName()))
 					|| text.startsWith("[" + ClassUtils.getShortName(type) + "@")) {
 				return true;
@@ -80,8 +82,8 @@ final class UnstableText {
 		}
 		int hash = System.identityHashCode(value);
 		String hex = Integer.toHexString(hash);
-		// An id may equal the hash by chance, so a class with its own hashCode() needs
-		// the '@'
+		// Without an '@' before it, the hash counts only if the class has no hashCode()
+		// of its own. Otherwise an id might equal the hash by chance
 		return hash >= MIN_DISTINCTIVE_HASH && (text.contains("@" + hex)
 				|| ((hasWord(text, hex) || hasWord(text, Integer.toString(hash))) && value.hashCode() == hash));
 	}
@@ -101,7 +103,8 @@ final class UnstableText {
 		if (isOfJdk(type) || KeyText.isPlain(type) || !seen.add(type)) {
 			return Optional.empty();
 		}
-		// The fields of an entity come before those of its proxy
+		// Superclasses are checked first, so that the doubt names a field of an entity
+		// and not one of its proxy
 		return Optional.ofNullable(type.getSuperclass())
 			.flatMap((parent) -> findDoubt(parent, seen))
 			.or(() -> Stream.of(type.getDeclaredFields())
