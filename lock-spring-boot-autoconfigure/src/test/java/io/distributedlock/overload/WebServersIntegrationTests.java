@@ -1,8 +1,11 @@
 package io.distributedlock.overload;
 
+import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntPredicate;
@@ -19,11 +22,19 @@ import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.mockito.MockedStatic;
 
+import org.springframework.aot.hint.ExecutableHint;
+import org.springframework.aot.hint.RuntimeHints;
+import org.springframework.aot.hint.RuntimeHintsRegistrar;
+import org.springframework.aot.hint.TypeHint;
+import org.springframework.beans.factory.aot.AotServices;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.util.ClassUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.Mockito.mockStatic;
 
 /**
  * Confirms some loads of {@link CrowdControlTests} on each web server.
@@ -37,6 +48,9 @@ class WebServersIntegrationTests {
 	private static final String WAIT_TIME = "--distributed-lock.wait-time=1s";
 
 	private static final int WORK = 60;
+
+	private static final Set<String> GETTER_LOOK_UPS = Set.of("getMethodIfAvailable",
+			"getPubliclyAccessibleMethodIfPossible");
 
 	/**
 	 * Only Spring Boot 3 has Undertow. There, the tests fail if the profile
@@ -55,6 +69,33 @@ class WebServersIntegrationTests {
 			assertOutageIsRefused(shop);
 			assertThat(output).contains("Waiters crowd the").doesNotContain("The thread guard is off");
 		}
+	}
+
+	@ParameterizedTest
+	@MethodSource("servers")
+	void nativeImageHasTheGettersThatLeadToThePool(Server server) {
+		RuntimeHints hints = new RuntimeHints();
+		AotServices.factories()
+			.load(RuntimeHintsRegistrar.class)
+			.stream()
+			.filter((registrar) -> registrar.getClass().getName().startsWith("io.distributedlock."))
+			.forEach((registrar) -> registrar.registerHints(hints, getClass().getClassLoader()));
+		Set<Method> getters = new HashSet<>();
+		try (WebShop shop = new WebShop(server);
+				MockedStatic<ClassUtils> lookUps = mockStatic(ClassUtils.class, (call) -> {
+					Object result = call.callRealMethod();
+					if (result instanceof Method getter && GETTER_LOOK_UPS.contains(call.getMethod().getName())) {
+						getters.add(getter);
+					}
+					return result;
+				})) {
+			assertThat(shop.pool()).isNotNull();
+		}
+		assertThat(getters).isNotEmpty().allSatisfy((getter) -> {
+			TypeHint type = hints.reflection().getTypeHint(getter.getDeclaringClass());
+			assertThat(type).as("hint for %s", getter).isNotNull();
+			assertThat(type.methods()).extracting(ExecutableHint::getName).contains(getter.getName());
+		});
 	}
 
 	/**

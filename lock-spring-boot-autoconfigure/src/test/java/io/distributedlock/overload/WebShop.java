@@ -24,6 +24,7 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.test.AutoConfigureTestLocks;
 import io.distributedlock.test.TestLocks;
 import io.micrometer.core.instrument.MeterRegistry;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.boot.SpringBootVersion;
@@ -75,6 +76,10 @@ final class WebShop implements AutoCloseable {
 			.run(arguments);
 		Object running = new DirectFieldAccessor(this.context).getPropertyValue("webServer");
 		assertThat(String.valueOf(running)).containsIgnoringCase("." + server.name());
+	}
+
+	@Nullable ServerPool pool() {
+		return ServerPool.of(this.context);
 	}
 
 	Stock stock() {
