@@ -24,13 +24,23 @@ import org.jspecify.annotations.Nullable;
  * without messages:
  * <ul>
  * <li>Waiters poll, and there is no fair order across instances.
- * <li>A lock that is released before its shortest time to hold is over stays taken until
- * its time to live ends. Scheduled jobs that run more often need {@link #keep}.
+ * <li>A lock that is released before its {@code minHold} is over stays taken until its
+ * time to live ends. That includes the lock of a scheduled job, so a job runs at most
+ * once in each time to live. A store for more frequent jobs must implement {@link #keep}.
  * <li>The holder learns of a forced release from its next renewal.
  * <li>No list of all locks is available.
  * </ul>
  * A store may also ignore {@link LeaseRequest#permits()}. All its locks are exclusive
  * then.
+ * <p>
+ * The fencing tokens of all keys must come from one rising sequence, such as one counter
+ * for the whole store, or the server's time in microseconds. Each grant takes
+ * {@link #TOKENS_PER_GRANT} positive numbers from it. A counter for each key is not
+ * enough: a lock whose key has a former spelling gets its tokens sometimes from one key
+ * and sometimes from the other, so they would fall.
+ * <p>
+ * Keys can have any characters, and keys that differ in any way, even in case, are
+ * different locks.
  * <p>
  * No operation blocks. If it is unknown whether an operation took place, its stage fails
  * with a {@link io.distributedlock.LockStoreUnavailableException}. If the store refused
@@ -66,7 +76,7 @@ public interface LockStore {
 	/**
 	 * Grant the lock to the owner if the lock is free and no other owner has waited
 	 * longer. Repeating a request is harmless: a holder gets the same grant again, and
-	 * its time to live starts anew. A waiter keeps its place.
+	 * its lease is renewed as by {@link #renew}. A waiter keeps its place.
 	 * @param request the key, the owner and the time to live
 	 * @param enqueue whether the owner waits if the lock is busy. It then gets a place in
 	 * the queue, and is told when to ask again. A store without such messages says so in
@@ -132,7 +142,8 @@ public interface LockStore {
 	 * Unlike {@link #renew}, this also shortens the time to live. Soon after that time,
 	 * waiters notice that the lock is free.
 	 * <p>
-	 * By default, the time to live is not shortened.
+	 * By default, the time to live is not shortened. Scheduled jobs then skip all runs
+	 * that are due before it ends.
 	 * @param request the lease, with the new time to live of the lock from now on
 	 * @return whether the owner held the lock
 	 */

@@ -76,6 +76,7 @@ public abstract class AbstractFormerKeysContract extends AbstractTwoInstances {
 
 	@Test
 	void waiterForTheCurrentKeyLeavesTheFormerOneToItsHolder() {
+		needs(Feature.QUEUE);
 		try (LockLease first = this.there.acquire(this.current)) {
 			CompletableFuture<LockLease> waiter = this.here.acquireAsync(this.both);
 			soon().until(() -> state(this.current).waiting() == 1);
@@ -98,6 +99,7 @@ public abstract class AbstractFormerKeysContract extends AbstractTwoInstances {
 
 	@Test
 	void extensionAndMinHoldCoverBothKeys() {
+		needs(Feature.KEEP);
 		LockLease lease = this.here.acquire(this.both.withMinHold(Duration.ofSeconds(8)));
 		assertThat(lease.extend(Duration.ofSeconds(25))).isTrue();
 		assertThat(List.of(state(this.current), state(this.former)))
@@ -109,6 +111,7 @@ public abstract class AbstractFormerKeysContract extends AbstractTwoInstances {
 
 	@Test
 	void readersShareBothKeysWithEarlierVersions() {
+		needs(Feature.SHARED_LOCKS);
 		List<LockLease> readers = new ArrayList<>();
 		readers.add(this.there.acquireAsync(this.former.withMode(LockMode.SHARED)).join());
 		readers.add(this.here.acquireAsync(this.both.withMode(LockMode.SHARED)).join());

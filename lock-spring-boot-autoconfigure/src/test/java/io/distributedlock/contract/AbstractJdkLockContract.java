@@ -129,10 +129,11 @@ abstract class AbstractJdkLockContract extends AbstractTwoInstances {
 	}
 
 	/**
-	 * Take a lock away from an instance, and wait until the instance has noticed.
+	 * Take a lock away from an instance, and wait until the instance has noticed. Without
+	 * messages, it notices at once only if it forces the release itself.
 	 */
 	final void lose(LockTemplate holder, String key) {
-		this.there.forceRelease(key).toCompletableFuture().join();
+		(has(Feature.QUEUE) ? this.there : holder).forceRelease(key).toCompletableFuture().join();
 		Awaitility.await()
 			.pollInterval(Duration.ofMillis(1))
 			.until(() -> holder.activity(100).holds().stream().noneMatch((hold) -> hold.key().equals(key)));

@@ -116,6 +116,7 @@ public abstract class AbstractLibraryLocksContract extends AbstractLockRegistryC
 	@Test
 	@Tag("full")
 	void shortJobIsLockedForItsShortestTime() {
+		needs(Feature.KEEP);
 		long start = System.nanoTime();
 		lock(LONG, Duration.ofMillis(500)).unlock();
 		assertThat(isFree(this.provider)).isFalse();
@@ -140,6 +141,7 @@ public abstract class AbstractLibraryLocksContract extends AbstractLockRegistryC
 	@Test
 	@Tag("full")
 	void extensionSetsANewShortestTime() {
+		needs(Feature.KEEP);
 		long start = System.nanoTime();
 		lock(LONG, Duration.ZERO).extend(EXTENDED, Duration.ofMillis(500)).orElseThrow().unlock();
 		assertThat(isFree(this.providerThere)).isFalse();
@@ -237,6 +239,7 @@ public abstract class AbstractLibraryLocksContract extends AbstractLockRegistryC
 
 	@Test
 	void executorRunsOneTaskAtATimeAndMayExtendItsLock() throws Exception {
+		needs(Feature.KEEP);
 		AtomicInteger running = new AtomicInteger();
 		List<Future<?>> workers = new ArrayList<>();
 		for (LockProvider each : List.of(this.provider, this.providerThere, this.provider, this.providerThere)) {

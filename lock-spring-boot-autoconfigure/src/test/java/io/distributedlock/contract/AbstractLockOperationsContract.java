@@ -116,13 +116,6 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 		}
 	}
 
-	/**
-	 * Whether the store knows for how long a lock has been held.
-	 */
-	protected boolean knowsHoldTimes() {
-		return true;
-	}
-
 	@Test
 	void otherThreadOfTheSameInstanceIsExcluded() throws Exception {
 		try (LockLease held = this.here.acquire(this.spec)) {
@@ -422,6 +415,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void lockIsKeptForItsMinHoldWithoutBlockingItsHolder() throws Exception {
+		needs(Feature.KEEP);
 		Duration minHold = Duration.ofMillis(1000);
 		long start = System.nanoTime();
 		LockLease lease = this.here.acquire(this.spec.withMinHold(minHold));
@@ -440,6 +434,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void holderCanSetHowLongTheLockIsKept() {
+		needs(Feature.KEEP);
 		long start = System.nanoTime();
 		LockLease lease = this.here.acquire(this.spec);
 		lease.keepFor(Duration.ofSeconds(30));
@@ -487,6 +482,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void minHoldEndsInTimeEvenIfItsInstanceHasStopped() throws Exception {
+		needs(Feature.KEEP);
 		Duration minHold = Duration.ofMillis(1500);
 		LockSpec kept = this.spec.withTtl(Duration.ofMinutes(1)).withMinHold(minHold);
 		makeReadyToQueue();
@@ -517,6 +513,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void minHoldAppliesToWaitersOfTheSameInstanceToo() throws Exception {
+		needs(Feature.KEEP);
 		LockSpec kept = this.spec.withMinHold(Duration.ofMillis(600)).withWaitTime(Duration.ofSeconds(5));
 		long start = System.nanoTime();
 		LockLease held = this.here.acquire(kept);
@@ -872,6 +869,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void repliesAfterTheGrantDoNotFreeAKeptLock() throws Exception {
+		needs(Feature.KEEP);
 		LockSpec patient = this.spec.withWaitTime(Duration.ofSeconds(20));
 		LockSpec kept = patient.withMinHold(Duration.ofMillis(400));
 		whileAllWaitersAskAgainAndAgain(() -> {
@@ -951,6 +949,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 
 	@Test
 	void waiterGetsTheLockEvenIfThreadsOfAnotherInstancePassItOn() throws Exception {
+		needs(Feature.QUEUE);
 		LockSpec patient = this.spec.withWaitTime(Duration.ofSeconds(20));
 		AtomicBoolean stop = new AtomicBoolean();
 		CountDownLatch started = new CountDownLatch(4);
@@ -1141,6 +1140,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void lockReleasedByForceIsLostSoonAndNotResurrected() throws Exception {
+		needs(Feature.QUEUE);
 		LockLease lease = this.here.acquire(this.spec);
 		forceRelease();
 		soon().atMost(Duration.ofSeconds(2)).until(() -> !lease.isHeld());
@@ -1156,6 +1156,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void longTermHolderIsToldOfAForcedReleaseAtOnce() throws Exception {
+		needs(Feature.QUEUE);
 		LockLease lease = this.here.acquire(this.spec);
 		assertBusyFor(Duration.ofMillis(1200));
 		forceRelease();
@@ -1168,6 +1169,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void waiterOfAnotherInstanceGetsTheLockAfterAForcedRelease() throws Exception {
+		needs(Feature.QUEUE);
 		LockLease lease = this.there.acquire(this.spec);
 		Future<LockLease> waiter = this.threads
 			.submit(() -> this.here.acquire(this.spec.withWaitTime(Duration.ofSeconds(20))));
@@ -1183,6 +1185,7 @@ public abstract class AbstractLockOperationsContract extends AbstractAsyncLockOp
 	@Test
 	@Tag("full")
 	void waiterOfTheSameInstanceGetsTheLockAfterAForcedRelease() throws Exception {
+		needs(Feature.QUEUE);
 		LockLease lease = this.here.acquire(this.spec);
 		Future<LockLease> waiter = this.threads
 			.submit(() -> this.here.acquire(this.spec.withWaitTime(Duration.ofSeconds(20))));

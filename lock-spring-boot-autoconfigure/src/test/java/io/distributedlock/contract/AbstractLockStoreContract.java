@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 
 import io.distributedlock.store.AcquireReply;
@@ -27,7 +28,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * The contract of {@link LockStore}. Each store has a subclass, which creates it.
+ * The contract of {@link LockStore}. Each store has a subclass, which creates it and
+ * names its {@link #features()}.
  */
 public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 
@@ -65,13 +67,6 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	}
 
 	/**
-	 * Whether the store knows for how long a lock has been held.
-	 */
-	protected boolean knowsHoldTimes() {
-		return true;
-	}
-
-	/**
 	 * Return the time to live of a lease whose end a test waits for. A quorum needs more,
 	 * because its nodes must vote within half of it.
 	 */
@@ -82,6 +77,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void jobRecordIsWrittenByTheHolderOnlyAndOutlivesTheLock() {
+		needs(Feature.JOB_RECORDS);
 		JobRecordStore records = this.store.jobRecords();
 		assertThat(await(records.write(this.key, "a", 1, "free", LONG))).isFalse();
 		assertThat(await(records.read(this.key)).text()).isEmpty();
@@ -213,6 +209,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void keptLockEndsByItself() {
+		needs(Feature.KEEP);
 		acquire("a", LONG);
 		assertThat(keep("a", Duration.ofMillis(300))).isTrue();
 		assertThat(inspect().holder()).isEqualTo("a");
@@ -224,6 +221,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 
 	@Test
 	void keptLockCanBeShortenedAgainAfterALateRenewal() {
+		needs(Feature.KEEP);
 		acquire("a", LONG);
 		Duration rest = Duration.ofSeconds(2);
 		assertThat(keep("a", rest)).isTrue();
@@ -264,9 +262,26 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 		for (int i = 0; i < 100; i++) {
 			long token = granted(acquire("owner-" + i, LONG));
 			assertThat(token).isGreaterThan(last);
-			last = token;
+			last = token + LockStore.TOKENS_PER_GRANT - 1;
 			release("owner-" + i);
 		}
+	}
+
+	/**
+	 * A store whose fencing tokens follow a clock may need a moment to pass those of the
+	 * first key. With a counter for each key, a new key never does.
+	 */
+	@Test
+	void oneSequenceOfFencingTokensServesAllKeys() {
+		acquire("a", LONG);
+		release("a");
+		long earlier = granted(acquire("b", LONG));
+		AtomicInteger keys = new AtomicInteger();
+		Awaitility.await().pollInterval(Duration.ofMillis(5)).untilAsserted(() -> {
+			LeaseRequest request = new LeaseRequest(this.key + "-" + keys.incrementAndGet(), "c", LONG);
+			assertThat(granted(await(this.store.acquire(request, false)))).as("fencing token of a new key")
+				.isGreaterThan(earlier);
+		});
 	}
 
 	@Test
@@ -382,6 +397,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void newcomerDoesNotOvertakeAWaiterAfterALeaseHasEnded() {
+		needs(Feature.KEEP);
 		acquire("a", LONG);
 		enqueue("b");
 		keep("a", SHORT);
@@ -394,6 +410,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 	@Test
 	@Tag("full")
 	void firstWaiterGetsTheLockAfterALeaseHasEnded() {
+		needs(Feature.KEEP);
 		acquire("a", LONG);
 		enqueue("b");
 		enqueue("c");
@@ -462,6 +479,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 
 	@Test
 	void inspectionShowsTheWaitersAndTheTimeHeld() {
+		needs(Feature.HOLD_TIMES);
 		long start = System.nanoTime();
 		await(this.store.acquire(queued("a"), true));
 		enqueue("b");
@@ -487,6 +505,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 
 	@Test
 	void renewalDoesNotResetTheTimeHeld() {
+		needs(Feature.HOLD_TIMES);
 		await(this.store.acquire(queued("a"), true));
 		LockState state = inspect();
 		assertThat(renew(owner("a"), LONG)).isTrue();
@@ -496,6 +515,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 
 	@Test
 	void heldLocksAreListedPageByPage() {
+		needs(Feature.SCAN);
 		Set<String> expected = new TreeSet<>();
 		for (int i = 0; i < 300; i++) {
 			LeaseRequest request = new LeaseRequest(this.key + "-" + i, owner("a"), LONG);
@@ -523,6 +543,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 
 	@Test
 	void listedLocksHaveTheirOriginalKeys() {
+		needs(Feature.SCAN);
 		List<String> strange = List.of("{", "}", "a{b}c", " ", "\t", "%", "%7B", "%uD83D", "\u00A0", "ключ", "鍵", "🔒",
 				"*?[]\\", "\uD83D", "/", "a/b?c=d&e#f");
 		strange
@@ -538,7 +559,9 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 		LockState before = await(this.store.forceRelease(this.key));
 		assertThat(before.holder()).isEqualTo(owner("a"));
 		assertThat(before.remaining()).isPositive();
-		assertThat(before.heldFor()).isBetween(Duration.ZERO, Duration.ofSeconds(10));
+		if (has(Feature.HOLD_TIMES)) {
+			assertThat(before.heldFor()).isBetween(Duration.ZERO, Duration.ofSeconds(10));
+		}
 		assertThat(inspect().holder()).isNull();
 		assertThat(renew(owner("a"), LONG)).isFalse();
 		assertThat(release(owner("a"))).isFalse();
@@ -562,6 +585,7 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 
 	@Test
 	void listeningHolderIsToldOfAForcedRelease() {
+		needs(Feature.QUEUE);
 		this.store.listen();
 		Awaitility.await().atMost(Duration.ofSeconds(10)).pollInterval(Duration.ofMillis(20)).until(() -> {
 			await(this.store.acquire(queued("a"), false));

@@ -11,17 +11,14 @@ import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
-import io.distributedlock.testsupport.Turns;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.TestInstance;
 
 /**
  * A store that is started for each test, and a key that only this test uses.
  */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-abstract class AbstractStartedStore {
+abstract class AbstractStartedStore extends AbstractContract {
 
 	static final Duration LONG = Duration.ofSeconds(30);
 
@@ -35,15 +32,10 @@ abstract class AbstractStartedStore {
 
 	String key;
 
-	/**
-	 * Create a store that is not started.
-	 */
-	protected abstract LockStore createStore() throws Exception;
-
 	@BeforeEach
 	void startStore() throws Exception {
 		this.grants = new RecordedGrants((owner) -> this.store.acquire(new LeaseRequest(this.key, owner, LONG), true));
-		this.store = Turns.prolong(createStore());
+		this.store = createStoreWithLongTurns();
 		await(this.store.start(INSTANCE, this.grants));
 		this.key = "key-" + keys.incrementAndGet();
 	}
@@ -55,9 +47,10 @@ abstract class AbstractStartedStore {
 
 	/**
 	 * Ask until the owner is queued, because a store may need some time before it can
-	 * queue owners.
+	 * queue owners. Skips the test if the store has no queue.
 	 */
 	final Busy enqueue(String name) {
+		needs(Feature.QUEUE);
 		return Awaitility.await()
 			.atMost(Duration.ofSeconds(10))
 			.pollInterval(Duration.ofMillis(5))

@@ -17,21 +17,18 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.ReleaseMode;
 import io.distributedlock.store.LockStore;
-import io.distributedlock.testsupport.Turns;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 
 /**
  * Two templates with the same locks, which stand for two instances of an application.
  */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
-abstract class AbstractTwoInstances {
+abstract class AbstractTwoInstances extends AbstractContract {
 
 	private static final AtomicInteger keys = new AtomicInteger();
 
@@ -51,11 +48,6 @@ abstract class AbstractTwoInstances {
 
 	LockSpec spec;
 
-	/**
-	 * Create a store that is not started. All stores have the same locks.
-	 */
-	protected abstract LockStore createStore() throws Exception;
-
 	@BeforeEach
 	void startTemplates() throws Exception {
 		start(createStore(), createStore());
@@ -73,11 +65,11 @@ abstract class AbstractTwoInstances {
 	}
 
 	/**
-	 * Replace both instances with ones whose {@link Turns turns} outlast the test.
+	 * Replace both instances with ones whose turns outlast the test.
 	 */
 	void prolongTurns() throws Exception {
 		stopTemplates();
-		start(Turns.prolong(createStore()), Turns.prolong(createStore()));
+		start(createStoreWithLongTurns(), createStoreWithLongTurns());
 	}
 
 	@AfterEach
@@ -99,9 +91,10 @@ abstract class AbstractTwoInstances {
 
 	/**
 	 * Let each instance wait for the other once. Some stores need that before they can
-	 * queue waiters.
+	 * queue waiters. Skips the test if the store has no queue.
 	 */
 	void makeReadyToQueue() throws Exception {
+		needs(Feature.QUEUE);
 		for (LockTemplate each : List.of(this.here, this.there)) {
 			LockTemplate other = each.equals(this.here) ? this.there : this.here;
 			CountingStore store = each.equals(this.here) ? this.counted : this.countedThere;
@@ -120,14 +113,14 @@ abstract class AbstractTwoInstances {
 	}
 
 	/**
-	 * Wait until the given number of callers wait, and the store knows the first one of
-	 * each instance.
+	 * Wait until the given number of callers wait, and the queue of the store, if it has
+	 * one, knows the first one of each instance.
 	 */
 	void awaitWaiting(int count) {
 		Awaitility.await()
 			.pollInterval(Duration.ofMillis(1))
 			.until(() -> this.here.activity(0).waiting() + this.there.activity(0).waiting() == count
-					&& waitersInTheStore() == Math.min(count, 2));
+					&& (!has(Feature.QUEUE) || waitersInTheStore() == Math.min(count, 2)));
 	}
 
 	/**

@@ -5,6 +5,7 @@ import java.time.Duration;
 import io.distributedlock.store.LockStore;
 
 import org.springframework.test.util.ReflectionTestUtils;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Controls how long a store keeps a lock for the waiter whose turn it is. A busy machine
@@ -13,7 +14,19 @@ import org.springframework.test.util.ReflectionTestUtils;
  */
 public final class Turns {
 
+	private static final String SETTER = "setTurn";
+
 	private Turns() {
+	}
+
+	/**
+	 * Return whether a store has the method {@code setTurn(Duration)}, as those of this
+	 * library do.
+	 * @param store any store
+	 * @return whether {@link #prolong} works
+	 */
+	public static boolean canBeProlonged(LockStore store) {
+		return ReflectionUtils.findMethod(store.getClass(), SETTER, Duration.class) != null;
 	}
 
 	/**
@@ -24,7 +37,7 @@ public final class Turns {
 	 * @return the store
 	 */
 	public static <S extends LockStore> S prolong(S store) {
-		ReflectionTestUtils.invokeMethod(store, "setTurn", Duration.ofSeconds(20));
+		ReflectionTestUtils.invokeMethod(store, SETTER, Duration.ofSeconds(20));
 		return store;
 	}
 

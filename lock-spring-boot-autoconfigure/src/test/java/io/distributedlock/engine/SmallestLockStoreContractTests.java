@@ -1,0 +1,119 @@
+package io.distributedlock.engine;
+
+import java.util.Set;
+
+import io.distributedlock.contract.AbstractFormerKeysContract;
+import io.distributedlock.contract.AbstractLibraryLocksContract;
+import io.distributedlock.contract.AbstractLockOperationsContract;
+import io.distributedlock.contract.AbstractLockStoreContract;
+import io.distributedlock.contract.AbstractOnceContract;
+import io.distributedlock.contract.Feature;
+import io.distributedlock.store.LockStore;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.TestInstance;
+
+/**
+ * The contracts hold on a store without any {@link Feature}. The tests of a new store can
+ * begin as a copy of this class.
+ */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("full")
+@Tag("boot-neutral")
+class SmallestLockStoreContractTests {
+
+	private static final Set<Feature> FEATURES = Set.of();
+
+	private LockStore locks;
+
+	@BeforeEach
+	void createLocks() {
+		this.locks = new SmallestLockStore();
+	}
+
+	private LockStore store() {
+		return this.locks;
+	}
+
+	@Nested
+	class Store extends AbstractLockStoreContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+		@Override
+		protected Set<Feature> features() {
+			return FEATURES;
+		}
+
+	}
+
+	@Nested
+	class Operations extends AbstractLockOperationsContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+		@Override
+		protected Set<Feature> features() {
+			return FEATURES;
+		}
+
+	}
+
+	@Nested
+	class LibraryLocks extends AbstractLibraryLocksContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+		@Override
+		protected Set<Feature> features() {
+			return FEATURES;
+		}
+
+	}
+
+	@Nested
+	class FormerKeys extends AbstractFormerKeysContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+		@Override
+		protected Set<Feature> features() {
+			return FEATURES;
+		}
+
+	}
+
+	@Nested
+	class Once extends AbstractOnceContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+		@Override
+		protected Set<Feature> features() {
+			return FEATURES;
+		}
+
+		@Override
+		protected boolean limitsPermits() {
+			return false;
+		}
+
+	}
+
+}
