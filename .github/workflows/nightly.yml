@@ -26,6 +26,8 @@ jobs:
           distribution: temurin
           java-version: 17
           cache: maven
+      - name: Provide micromamba, which installs the servers that Debian lacks
+        uses: mamba-org/setup-micromamba@v2
       - run: .ci/run nightly
 
   faults:

@@ -299,8 +299,7 @@ class ArchitectureTests {
 				.flatMap((reach) -> reach.places().stream())
 				.noneMatch((place) -> Reach.isAt(place, type)))
 			.forEach((type) -> unlisted.add(kind + " in " + type.getName())));
-		assertThat(unlisted).as("reaches to avoid, or to add to 'Internals of other libraries' in CONTRIBUTING.md")
-			.isEmpty();
+		assertThat(unlisted).as("reaches to avoid, or to add to docs/contributing/internals.md").isEmpty();
 	}
 
 	@ArchTest

@@ -13,8 +13,8 @@ import java.util.stream.Stream;
 import com.tngtech.archunit.core.domain.JavaClass;
 
 /**
- * A row of the table in {@code CONTRIBUTING.md} that lists where the code relies on the
- * internals of other libraries.
+ * A row of the table in {@code docs/contributing/internals.md} that lists where the code
+ * relies on the internals of other libraries.
  *
  * @param kind one of {@link #KINDS}, or one that the byte code does not show
  * @param places classes or packages, without the name of the root package
@@ -43,9 +43,8 @@ record Reach(String kind, List<String> places, List<String> tests, String conseq
 			(type) -> calls(type, "removeBeanDefinition"));
 
 	static List<Reach> listed() throws IOException {
-		return Files.readAllLines(Path.of("../CONTRIBUTING.md"))
+		return Files.readAllLines(Path.of("../docs/contributing/internals.md"))
 			.stream()
-			.dropWhile((line) -> !line.equals("## Internals of other libraries"))
 			.dropWhile((line) -> !line.startsWith("|---"))
 			.skip(1)
 			.takeWhile((line) -> line.startsWith("|"))
