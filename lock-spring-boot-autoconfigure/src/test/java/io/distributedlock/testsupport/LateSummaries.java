@@ -28,7 +28,7 @@ public final class LateSummaries extends TurboFilter implements BeforeEachCallba
 	@Override
 	public FilterReply decide(Marker marker, Logger logger, Level level, String message, Object[] arguments,
 			Throwable failure) {
-		return (message != null && message.endsWith("within the last minute)")
+		return (message != null && message.contains("within the last minute)")
 				&& Thread.currentThread().getName().equals("distributed-lock-timeouts")) ? FilterReply.DENY
 						: FilterReply.NEUTRAL;
 	}
