@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class MarkWriter {
 
-	// Applications may have set the level of this logger
+	// The logger is named after Marks, as applications may have set its level
 	private static final Log logger = LogFactory.getLog(Marks.class);
 
 	private static final String STOPPED = "the application stopped before the store had confirmed it";
@@ -63,7 +63,8 @@ final class MarkWriter {
 	}
 
 	/**
-	 * Leave marks. The work is done, so a failure must not reach its caller.
+	 * Store the marks of a call. Its work is done, so a failure must not reach its
+	 * caller.
 	 * @param leases the leases of the call, by their keys
 	 * @return a stage that does not fail. The caller may release its leases when it has
 	 * completed
@@ -79,7 +80,8 @@ final class MarkWriter {
 				held &= lease == null || lease.holdUntil(end);
 			}
 			attemptEnded(marks, failure, start, end);
-			// Only the caller can keep the leases of other operations than ours
+			// A lease of other LockOperations may not support holdUntil(). The caller
+			// must then keep it, so it waits for the last attempt
 			return held ? CompletableFuture.completedFuture(null) : end;
 		});
 	}
@@ -110,8 +112,9 @@ final class MarkWriter {
 	}
 
 	/**
-	 * Others should not wait longer for the lock than if its holder had died, and a mark
-	 * is of no use after its period.
+	 * Return whether to try again to store a mark. The attempts end after the time to
+	 * live of the lock, as others should not wait longer than if its holder had died.
+	 * They also end after the period of the mark, which is then of no use.
 	 */
 	private boolean isWorthRepeating(Mark mark, Throwable failure, long elapsed) {
 		return Futures.unwrapAll(failure) instanceof LockStoreUnavailableException && elapsed < mark.time().toNanos()

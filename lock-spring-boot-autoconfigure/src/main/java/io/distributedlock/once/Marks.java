@@ -39,8 +39,8 @@ import org.springframework.util.function.SingletonSupplier;
 public final class Marks {
 
 	/**
-	 * The look under the lock decides, so the one before it may fail. It must not cost a
-	 * caller in an outage much more than its wait time.
+	 * How long the look before the lock may take. It may fail, because the look under the
+	 * lock decides. In an outage, it must not cost a caller much more than its wait time.
 	 */
 	private static final Duration PEEK_TIMEOUT = Duration.ofMillis(250);
 
@@ -134,7 +134,8 @@ public final class Marks {
 			Function<Mark, CompletionStage<Optional<Duration>>> reading) {
 		Findings findings = new Findings();
 		return Batches.forAll(marks, (mark) -> {
-			// The store may still lack the mark of a success in this instance
+			// A pending mark of this instance counts, although the store may still lack
+			// it
 			CompletionStage<Optional<Duration>> left = this.writer.isPending(mark)
 					? CompletableFuture.completedFuture(Optional.of(mark.time())) : reading.apply(mark);
 			return left.thenAccept((time) -> findings.add(mark, time.orElse(null)));
@@ -161,7 +162,8 @@ public final class Marks {
 	}
 
 	/**
-	 * Other operations than ours need not be able to inspect a lock.
+	 * Look for a mark by trying to acquire it. This is for other {@link LockOperations}
+	 * than ours, which may be unable to inspect a lock.
 	 */
 	private static CompletionStage<Optional<Duration>> probe(LockOperations locks, Mark mark) {
 		return locks.tryAcquireAsync(mark.spec().withWaitTime(Duration.ZERO).withTtl(Duration.ofSeconds(1)))
@@ -198,7 +200,8 @@ public final class Marks {
 			if (time == null) {
 				this.newKeys.add(mark.lock().key());
 			}
-			// The key decides which annotation handles the duplicate, so not any will do
+			// The lowest key is reported, whichever reply comes first, because the key
+			// decides which annotation handles the duplicate
 			else if (this.found == null || mark.lock().key().compareTo(this.found.lock().key()) < 0) {
 				this.found = mark;
 				this.left = time;

@@ -114,7 +114,8 @@ public final class OnceCall {
 	public synchronized void ownCompleted(boolean committed) {
 		this.committed = committed;
 		this.rolledBack = !committed;
-		// Only now is it certain that the method has suspended the caller's transaction
+		// A transaction of its own proves that the method has suspended that of the
+		// caller, so the caller's commit no longer matters
 		this.awaitsCaller = false;
 	}
 
