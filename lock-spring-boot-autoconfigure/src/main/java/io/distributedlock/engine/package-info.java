@@ -10,21 +10,27 @@
  * <p>
  * <b>A contended lock</b> takes these steps:
  * <ol>
- * <li><b>Queue up.</b> {@code LockTemplate} is the public entry. A thread that holds the
- * lock already re-enters it in {@code BlockingAcquisitions}. For any other caller, the
- * {@code WaitCoordinator} puts a {@code Waiter} into the {@code LocalQueue} of the lock,
- * and blocks the thread or returns a future.
+ * <li><b>Queue up.</b> {@code LockTemplate} is the public entry. A blocking call brings a
+ * {@code LockedSection}, which says what its {@code LockSpec} does not, such as how the
+ * lock will be released. A thread that holds the lock already re-enters it in
+ * {@code BlockingAcquisitions}. For any other caller, the {@code WaitCoordinator} puts a
+ * {@code Waiter} into the {@code LocalQueue} of the lock, and blocks the thread or
+ * returns a future.
  * <li><b>Request.</b> The first waiter gets a {@code Contender}, and the
- * {@code RequestDispatcher} sends its request to the store. If the lock is busy, the
- * store queues the owner ID. While a thread of this JVM holds an exclusive lock that is
- * not fair, its waiters send no request.
+ * {@code RequestDispatcher} sends its request to the store. Each request passes the
+ * {@code CompanionKeysStore}, which shows the engine one lock where the store has several
+ * keys, such as former spellings. If the lock is busy, the store queues the owner ID.
+ * While a thread of this JVM holds an exclusive lock that is not fair, its waiters send
+ * no request.
  * <li><b>Wait.</b> When it is the owner's turn, the store sends a <em>hint</em>, and the
  * {@code RequestDispatcher} repeats the request. It also does so at intervals, because a
  * hint may be lost. Only a reply grants the lock. When the wait time is over, the reply
  * to a last request decides.
  * <li><b>Hold.</b> The grant becomes a {@code HeldLease}, which the
  * {@code WaitCoordinator} gives to the waiter. The caller gets a {@code LeaseHandle}, one
- * for each time that it enters the lease.
+ * for each time that it enters the lease. A thread that had to wait may give the lock
+ * back unused and queue up again, if a watcher says that it {@code mustStepBack}: it
+ * needs a connection from an exhausted pool, and a waiter for the same lock holds one.
  * <li><b>Renew.</b> The {@code LeaseWatch} renews the lease at every third of its
  * {@code ttl}. It declares the lease lost if the store names another holder or none, or
  * if no renewal is confirmed in time.
@@ -51,6 +57,8 @@
  * <li>{@code Reentrancy} lets a thread re-enter one of its {@code ThreadLeases}.
  * <li>{@code OverdueWaits} ends a wait whose time is over. {@code Refusals} and
  * {@code HeapLimits} turn callers away when too many wait.
+ * <li>{@code StuckHolders}, in package {@code callers}, warns of a holder for which a
+ * caller has waited in vain.
  * <li>{@code FreeLocks} requests many locks in one round trip.
  * <li>{@code LockTokenExchange} turns a lease into a lock token, and each use of it into
  * a lease.
