@@ -149,7 +149,9 @@ public final class CallerLookup {
 	}
 
 	private List<LockCaller> waiters(LockState state, List<String> owners, List<NotedCaller> callers) {
-		// Threads behind a holder of their own instance have no place in the store
+		// A noted waiter counts if its instance holds or awaits the lock in the store, or
+		// is this instance. Holders count too, because the threads that wait behind a
+		// holder of their own instance have no place in the store's queue
 		List<String> present = Stream.of(owners, state.waiters(), List.of(this.view.instance() + "#"))
 			.flatMap(List::stream)
 			.toList();
@@ -186,8 +188,9 @@ public final class CallerLookup {
 	}
 
 	/**
-	 * Find the method of the holder that has kept a waiter out. A waiter without a thread
-	 * does not wait for the holder's note.
+	 * Find the method of the holder that has kept a waiter out. A blocked thread waits
+	 * briefly for the note of a holder on another instance. Any other waiter gets the
+	 * method only if that note was read already.
 	 * @param waiter the waiter
 	 * @param owner the owner ID of the holder
 	 * @param heldFor for how long it has held the lock, or null if that is unknown

@@ -45,7 +45,8 @@ public final class CallerNotes implements WaitWatcher {
 	static final long MIN_AGE = SWEEP_DELAY.toNanos();
 
 	/**
-	 * A mass of locks with one name must not crowd out the others.
+	 * The most notes for one lock name, so that a mass of locks with that name does not
+	 * crowd out the others.
 	 */
 	static final int MAX_NOTES_PER_NAME = 1000;
 
@@ -129,7 +130,8 @@ public final class CallerNotes implements WaitWatcher {
 
 	private void visitAll() {
 		long now = this.view.nanoTime();
-		// Waiters first: one that gets its lease in between is not missed
+		// Read the waiters before the holders, so that a caller that gets its lease in
+		// between is not missed
 		List<Waiting> waiters = this.view.waiters();
 		List<Holding> leases = this.view.holders();
 		this.interval = Math.max(INTERVAL, (waiters.size() + leases.size()) * INTERVAL_PER_CALLER);
@@ -164,7 +166,8 @@ public final class CallerNotes implements WaitWatcher {
 				dueByName.merge(draft.name(), 1, Integer::sum);
 			}
 		});
-		// Rare names first, so that a mass of locks does not delay them
+		// Write the notes of rare names first, so that a mass of locks does not delay
+		// them
 		keys.sort(Comparator
 			.comparingInt((key) -> dueByName.getOrDefault(Objects.requireNonNull(drafts.get(key)).name(), 0)));
 		write(keys, (key) -> Objects.requireNonNull(drafts.get(key)));
@@ -188,7 +191,7 @@ public final class CallerNotes implements WaitWatcher {
 		reply.whenComplete((ignored, failure) -> {
 			this.writing = false;
 			if (failure != null) {
-				// The next refresh repeats it.
+				// The next refresh writes the notes again
 				logger.debug("Notes were not written", failure);
 			}
 		});

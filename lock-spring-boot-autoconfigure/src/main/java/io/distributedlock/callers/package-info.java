@@ -1,6 +1,6 @@
 /**
- * Tells instances which methods and threads hold and await each other's locks. Begin with
- * {@code CallerNotes}. Not API.
+ * Tells instances which methods and threads hold and await each other's locks, and warns
+ * of holders that may be stuck. Begin with {@code CallerNotes}. Not API.
  */
 @NullMarked
 package io.distributedlock.callers;

@@ -20,7 +20,8 @@ final class AsyncDeadlines {
 	private static final Log logger = LogFactory.getLog(AsyncDeadlines.class);
 
 	/**
-	 * A mass of time-outs must not keep the timer from renewals and other requests.
+	 * The most actions that one run starts, so that a mass of time-outs does not keep the
+	 * timer from renewals and other requests.
 	 */
 	static final int MAX_PER_RUN = 256;
 

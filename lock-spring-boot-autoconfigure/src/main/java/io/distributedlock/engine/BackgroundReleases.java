@@ -35,7 +35,8 @@ final class BackgroundReleases {
 	private static final int MAX_ATTEMPTS_PER_TICK = 256;
 
 	/**
-	 * Enough to notice the end of the outage.
+	 * During an outage, each tick repeats only this many releases, which is enough to
+	 * notice when the store is back.
 	 */
 	private static final int MAX_ATTEMPTS_PER_TICK_IN_OUTAGE = 16;
 
@@ -110,7 +111,9 @@ final class BackgroundReleases {
 				this.services.health().failed(Futures.unwrapAll(failure));
 			}
 			long now = this.clock.nanoTime();
-			// A lost renewal may still find a lock that is kept
+			// A release that has freed the lock is final. A lock that stays for its
+			// minHold needs all confirmations, because a lost renewal could still prolong
+			// it
 			if ((failure != null) ? isRefused(release, Futures.unwrapAll(failure), now)
 					: ((released && rest <= 0) || --release.confirmationsLeft == 0)) {
 				this.pending.decrementAndGet();

@@ -24,7 +24,7 @@ final class Backlog<T> {
 	static final int MAX_UNDER_WAY = 1024;
 
 	/**
-	 * Instead of a number, for a request that cannot be sent yet.
+	 * The result of {@link #nextNumber()} for a request that cannot be sent yet.
 	 */
 	static final long NO_ROOM = 0;
 
@@ -35,7 +35,7 @@ final class Backlog<T> {
 	private static final long PROBE_INTERVAL = Duration.ofMillis(100).toNanos();
 
 	/**
-	 * The timer also has to renew leases.
+	 * The most requests that one run sends, because the timer also has to renew leases.
 	 */
 	private static final int MAX_PER_RUN = 128;
 

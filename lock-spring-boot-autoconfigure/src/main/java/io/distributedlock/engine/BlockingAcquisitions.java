@@ -122,8 +122,9 @@ final class BlockingAcquisitions {
 	}
 
 	/**
-	 * Return the task of a caller that may leave its lease to expire, or null. Reading
-	 * the call stack is too slow for other leases.
+	 * Return the executor's task that runs on this thread, if the caller may leave its
+	 * lease to expire. For other leases, return null without reading the call stack,
+	 * which is slow.
 	 */
 	private static @Nullable String executorTask(LockedSection section, boolean expires) {
 		return (expires && section.origin() != Origin.SCOPED) ? ThreadTasks.noticeExecutorTask() : null;
@@ -142,7 +143,7 @@ final class BlockingAcquisitions {
 		TransactionHooks hooks = this.lifecycle.transactionHooks();
 		try {
 			if (fenced) {
-				// First, as the other hooks may read entities
+				// The fence begins before the other hooks, because they may read entities
 				Fencing.begin(specs, leases, hooks);
 			}
 			if (acquired) {

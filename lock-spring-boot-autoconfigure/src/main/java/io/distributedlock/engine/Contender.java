@@ -34,7 +34,8 @@ final class Contender {
 	private static final int MAX_DELAY_MILLIS = 100;
 
 	/**
-	 * If a lease ends this much later than the last reply said, it is probably a new one.
+	 * If the holder's lease ends this much later than the previous reply said, it is
+	 * probably a new lease.
 	 */
 	private static final long NEXT_LEASE = Duration.ofMillis(10).toNanos();
 
@@ -82,7 +83,7 @@ final class Contender {
 	private boolean askingAfterHint;
 
 	/**
-	 * Whether another hint has arrived meanwhile.
+	 * Whether another hint has arrived while that request was under way.
 	 */
 	private boolean hintedAgain;
 
@@ -234,9 +235,10 @@ final class Contender {
 	}
 
 	/**
-	 * Return whether the grant may go to another waiter. If the lock has several holders,
-	 * the grant must not be older than that waiter: a holder with a higher fencing token
-	 * may have come and gone in between.
+	 * Return whether another waiter may take over this contender and its grant. For a
+	 * lock with several holders, the grant must not be older than that waiter's call.
+	 * Otherwise the waiter could get a lower fencing token than a holder that had
+	 * finished before the call began.
 	 */
 	boolean mayServe(Waiter heir) {
 		return this.queueKey.permits() == 1 || !mayBeGranted() || heir.startedAt() - this.undecidedSince <= 0;
@@ -252,8 +254,8 @@ final class Contender {
 	 */
 	LeaseRequest latestRequest() {
 		long waited = this.askedAt - this.firstAskedAt;
-		// Negative if another thread has read the clock before the first request, but
-		// asks after it
+		// The time is negative if another thread read the clock before the first request
+		// was sent, and sent its own afterwards
 		return (waited <= 0) ? this.request : new LeaseRequest(this.request.key(), this.request.owner(),
 				this.request.ttl(), this.request.waited().plusNanos(waited), this.request.companionKeys());
 	}
@@ -271,8 +273,8 @@ final class Contender {
 
 	/**
 	 * Record that the lock is busy, and plan the next request: when the lease of the
-	 * holder ends, or soon if no message will announce the release. Other programs send
-	 * none.
+	 * holder ends, or soon if no message will announce the release. A holder of another
+	 * program sends no such message.
 	 * @param interval the longest time until the next request
 	 */
 	void busyReceived(Busy busy, long sentAt, long now, long interval) {
@@ -389,8 +391,8 @@ final class Contender {
 
 	/**
 	 * Return whether the latest reply says that the lock is busy, and has arrived since
-	 * the given time. It need not answer the last request. This is one question, because
-	 * a failure could arrive between two.
+	 * the given time. It need not answer the last request. One method checks both,
+	 * because a failure could replace the reply between two calls.
 	 */
 	boolean isFoundBusySince(long time) {
 		Reply reply = this.latest;
@@ -449,7 +451,8 @@ final class Contender {
 	}
 
 	/**
-	 * Return whether the lock was busy, and no hint has led to another request yet.
+	 * Return whether this waits for its turn: the lock was busy, and no request for a
+	 * hint is under way.
 	 * @param crowded whether the lock counts as busy before the first reply
 	 */
 	synchronized boolean awaitsHint(boolean crowded) {

@@ -29,11 +29,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class EngineLifecycle {
 
-	// Applications know the template, not this class
+	// The logger has the name of the public class, whose level applications may have set
 	private static final Log logger = LogFactory.getLog(LockTemplate.class);
 
 	/**
-	 * With little CPU, a JVM needs some seconds for its first connection.
+	 * How long the start waits for the store. A JVM with little CPU needs some seconds
+	 * for its first connection.
 	 */
 	private static final Duration MAX_START_WAIT = Duration.ofSeconds(10);
 
@@ -52,7 +53,8 @@ final class EngineLifecycle {
 	private final ReentrantLock transition = new ReentrantLock();
 
 	/**
-	 * Guarded by the transition.
+	 * The factories of the watchers that each new engine gets. Guarded by
+	 * {@link #transition}.
 	 */
 	private final Set<Function<LockView, WaitWatcher>> watchers = new LinkedHashSet<>();
 

@@ -138,7 +138,7 @@ final class EngineView implements LockView {
 			return null;
 		}
 		long now = nanoTime();
-		// A lease may have been extended beyond its time to live
+		// A lease that was extended beyond its limit lasts until its validity ends
 		return Collections.max(List.of(limit.minusNanos(now - lease.acquiredAt()), lease.remainingValidity(now)));
 	}
 

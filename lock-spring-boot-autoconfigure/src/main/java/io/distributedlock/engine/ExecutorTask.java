@@ -43,8 +43,8 @@ final class ExecutorTask {
 			i--;
 		}
 		while (i >= 0 && onlyDispatches(frames.get(i)));
-		// The stages that follow a future, and the hook before a task, are part of that
-		// task
+		// A dependent stage of a future and the hook beforeExecute get no name of their
+		// own, because they belong to the task that they follow or precede
 		if (i < 0 || isConcurrent(frames.get(i)) || frames.get(i).getMethodName().equals("beforeExecute")) {
 			return null;
 		}

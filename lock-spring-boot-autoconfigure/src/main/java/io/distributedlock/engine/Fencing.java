@@ -20,7 +20,7 @@ final class Fencing {
 	}
 
 	/**
-	 * Put the fences of some new entries in place.
+	 * Ask the hooks to fence each new entry whose lock is fenced.
 	 */
 	static void begin(Collection<LockSpec> specs, List<LockLease> leases, TransactionHooks hooks) {
 		Map<String, List<String>> storedKeys = specs.stream()

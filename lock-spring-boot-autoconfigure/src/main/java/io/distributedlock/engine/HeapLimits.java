@@ -22,7 +22,8 @@ final class HeapLimits {
 	private static final int BYTES_PER_WAITER = 2048;
 
 	/**
-	 * One and a half times the size of an observed call of a {@code Mono} method.
+	 * The heap for a waiter that has an observation: one and a half times the size of an
+	 * observed call of a {@code Mono} method.
 	 */
 	private static final int BYTES_PER_OBSERVED_WAITER = 4096;
 
@@ -31,7 +32,8 @@ final class HeapLimits {
 	private static final int BYTES_PER_KEY = 750;
 
 	/**
-	 * Includes the releases, which are all under way at once.
+	 * The heap for each key of an asynchronous call. It includes the key's release,
+	 * because all releases of such a call are under way at once.
 	 */
 	private static final int BYTES_PER_ASYNC_KEY = 1550;
 
@@ -53,8 +55,8 @@ final class HeapLimits {
 	}
 
 	/**
-	 * Return the length at which a queue is full. Long queues close first, which spares
-	 * the locks that are not overloaded.
+	 * Return the length at which a queue is full. As the heap fills, long queues refuse
+	 * new waiters first, which spares the locks that are not overloaded.
 	 * @param waiters the waiters of all locks
 	 * @param observed whether the new waiter has an observation
 	 */
@@ -74,7 +76,7 @@ final class HeapLimits {
 	}
 
 	/**
-	 * Return the bytes that even a small application leaves to the locks.
+	 * Return the bytes of the heap that are left for locks if the application is small.
 	 */
 	private long room() {
 		return this.heap - Math.min(SMALL_APPLICATION, this.heap / 2);

@@ -71,7 +71,8 @@ final class HeldLease extends RenewableLease implements LockHold {
 	private boolean releasedAtStop;
 
 	/**
-	 * Written before {@link #state} changes, read after it has.
+	 * Why the lease was lost. The field need not be volatile, because it is written
+	 * before {@link #state} changes and read afterwards.
 	 */
 	private @Nullable Loss loss;
 
@@ -98,13 +99,15 @@ final class HeldLease extends RenewableLease implements LockHold {
 	private volatile boolean passingForbidden;
 
 	/**
-	 * Whether the store was asked to give the lock to a lock token. It is then no loss
-	 * that the owner does not hold the lock.
+	 * Whether the store was asked to give the lock to a lock token. From then on, the
+	 * lease does not count as lost when the store names another holder.
 	 */
 	private volatile boolean transferred;
 
 	/**
-	 * The contender of this lease, if it has got a reply while the lease was ending.
+	 * The contender that won this lease, if another of its requests got a reply while the
+	 * lease was ending. That request may have taken the lock again, so a second release
+	 * must follow.
 	 */
 	private volatile @Nullable Contender lateContender;
 

@@ -67,7 +67,8 @@ final class LastHolders {
 
 	private Optional<HeldLease> findAwaited() {
 		Predicate<HeldLease> idle = threadIsIn(IDLE).or((lease) -> lease.thread() == null);
-		// Without renewal, a lease that no running thread has may be meant to expire
+		// Do not wait for a lease that is not renewed and that no running thread has,
+		// because it may be meant to expire
 		return inUse().filter((lease) -> lease.queueKey().renew() || !idle.test(lease)).findFirst();
 	}
 
@@ -86,7 +87,8 @@ final class LastHolders {
 	}
 
 	/**
-	 * An annotation has no such option, and its lock ends with its method.
+	 * Return the advice for a lease that was acquired in code. An annotated method gets
+	 * none, because it cannot ask for a release at the stop, and its lock ends with it.
 	 */
 	private static String advice(HeldLease lease) {
 		return (lease.method() != null) ? "" : ". If it is held for the life of the application, acquire it with "

@@ -34,7 +34,8 @@ final class LeaseHandle extends ThreadBoundLease {
 	private static final int RELEASED = 2;
 
 	/**
-	 * Attached, but the thread has gone on to another task.
+	 * The state of an entry that is still attached, although its thread has gone on to
+	 * another task.
 	 */
 	private static final int LEFT_BEHIND = 3;
 
@@ -58,7 +59,8 @@ final class LeaseHandle extends ThreadBoundLease {
 	private boolean recorded;
 
 	/**
-	 * Counts this entry among the lost ones that {@link ThreadTasks} has dropped.
+	 * The counter of the lost entries that {@link ThreadTasks} has dropped, or null if
+	 * this entry is not one of them.
 	 */
 	private volatile @Nullable AtomicInteger dropped;
 
@@ -170,7 +172,8 @@ final class LeaseHandle extends ThreadBoundLease {
 	}
 
 	/**
-	 * Leave this lost entry behind, but count it until it is released or detached.
+	 * Leave this lost entry behind, and include it in a counter of dropped entries until
+	 * it is released or detached.
 	 */
 	void drop(AtomicInteger count) {
 		this.dropped = count;
@@ -193,8 +196,8 @@ final class LeaseHandle extends ThreadBoundLease {
 	}
 
 	/**
-	 * Take an entry that was left behind out of that count, as it is detached or released
-	 * after all.
+	 * Stop counting an entry as left behind or dropped, because it is being detached or
+	 * released after all.
 	 * @param previous the state that the entry has just had
 	 * @return the same state, but attached instead of left behind
 	 */
@@ -268,7 +271,8 @@ final class LeaseHandle extends ThreadBoundLease {
 	@Override
 	public LockToken toLockToken(Duration ttl, @Nullable String label) {
 		if (this.fenced) {
-			// The transaction of the thread would commit without a check
+			// Once the lease has become a token, the fence would not check the commit of
+			// the thread's transaction
 			throw new IllegalStateException(
 					("Lock '%s' is fenced, so it cannot become a lock token. Acquire it without "
 							+ "'fenced', and set that where you use the token.")

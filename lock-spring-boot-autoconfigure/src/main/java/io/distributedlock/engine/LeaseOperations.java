@@ -181,8 +181,8 @@ final class LeaseOperations {
 		if (!lease.isExtensibleTo(ttl, sentAt)) {
 			return false;
 		}
-		// First, as the reply of the store may be lost, and another thread may pass
-		// the lease on
+		// Record the extension before the request is sent: it may take effect without a
+		// reply, and from now on the lease must not be passed on
 		lease.extendsTo(ttl);
 		if (!lease.isHeld(sentAt)) {
 			return false;
@@ -309,8 +309,8 @@ final class LeaseOperations {
 
 	private CompletionStage<ReleaseOutcome> endAsync(HeldLease lease, boolean used) {
 		Ending ending = endLease(lease, used);
-		// Only a release that its caller awaits may queue up. The caller's next request
-		// could overtake any other
+		// Only a release that its caller awaits may wait in the backlog. A caller that
+		// does not wait could request the lock again before its release is sent
 		if (used && ending == Ending.RELEASED && isToBeAwaited(lease, ending)) {
 			return releaseInTurn(lease);
 		}
@@ -337,7 +337,8 @@ final class LeaseOperations {
 		CompletionStage<Boolean> reply = tellStore(lease, Ending.RELEASED).toCompletableFuture();
 		reply.whenComplete((held, failure) -> {
 			if (failure != null) {
-				// Otherwise the time-outs of a hung store would add up
+				// After a failure, send all waiting releases. Otherwise each batch would
+				// wait for the time-out of the one before
 				this.backlog.letAllPass();
 			}
 			else {
@@ -522,7 +523,8 @@ final class LeaseOperations {
 	}
 
 	private boolean isToBeAwaited(HeldLease lease, Ending ending) {
-		// The next use of a lock token does not wait for this one, but is refused
+		// The end of a lock token's use is always awaited, because the next use would be
+		// refused if it came before the release
 		return (this.services.settings().releaseMode() == ReleaseMode.SYNC || TokenUse.of(lease.request()) != null)
 				&& (ending == Ending.RELEASED || ending == Ending.KEPT);
 	}
@@ -575,7 +577,7 @@ final class LeaseOperations {
 	 */
 	private ReleaseOutcome reportWithoutReply(HeldLease lease, Ending ending) {
 		if (ending.outcome == ReleaseOutcome.LOST) {
-			// The listeners know about it
+			// The listeners were told when the lease was lost
 			return ReleaseOutcome.LOST;
 		}
 		return this.services.listeners()

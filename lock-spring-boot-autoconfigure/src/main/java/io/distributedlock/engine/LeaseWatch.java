@@ -46,20 +46,21 @@ final class LeaseWatch {
 	private static final Log logger = LogFactory.getLog(LeaseWatch.class);
 
 	/**
-	 * Keeps renewal scripts short, as they delay all other commands.
+	 * The most leases in one renewal. A longer script would delay all other commands.
 	 */
 	private static final int BATCH_SIZE = 200;
 
 	private static final long INTERVAL = Duration.ofMillis(500).toNanos();
 
 	/**
-	 * Limits the share of time for visits at which nothing is due.
+	 * With very many leases, the interval between sweeps grows by this much for each, so
+	 * that sweeps that find nothing due take only a small share of the timer's time.
 	 */
 	private static final long INTERVAL_PER_LEASE = Duration.ofNanos(25_000).toNanos();
 
 	/**
-	 * A renewal for so short a time changes nothing. It only tells whether the lock is
-	 * still held.
+	 * The time to live of a renewal that only asks whether the lock is still held. The
+	 * store never shortens a lease, so it changes nothing.
 	 */
 	private static final Duration NOT_RENEWED = Duration.ofMillis(1);
 
@@ -335,7 +336,8 @@ final class LeaseWatch {
 	void loseOwner(QueueKey queueKey, String owner, String reason) {
 		Contender winner = this.dispatcher.find(owner);
 		if (winner != null && winner.isWon()) {
-			// Its lease may not exist yet
+			// The contender has won, but its lease may not be in the queue yet, so the
+			// contender remembers the loss
 			winner.loseLease();
 		}
 		HeldLease lease = this.queues.markLost(queueKey, owner, reason);
@@ -345,7 +347,8 @@ final class LeaseWatch {
 	}
 
 	/**
-	 * Make up for a loss that was ignored while the lease counted as transferred.
+	 * Declare a lease lost if its queue no longer has it. That is the case if a loss was
+	 * reported and ignored while the lease counted as transferred to a lock token.
 	 */
 	void loseIfForgotten(HeldLease lease) {
 		if (this.queues.requestOf(lease.queueKey(), lease.owner()) == null) {
@@ -371,7 +374,7 @@ final class LeaseWatch {
 			this.queues.forget(lease);
 		}
 		catch (RuntimeException | Error ex) {
-			// Other leases still have to be renewed
+			// The failure must not end the sweep, which still has to renew other leases
 			logger.error("Could not handle the loss of lock %s".formatted(lease), ex);
 		}
 		this.services.listeners().lost(lease, reason);
@@ -391,7 +394,8 @@ final class LeaseWatch {
 	}
 
 	/**
-	 * The same without a search through all leases.
+	 * Ask the store whether an owner still holds the lock of a known queue. This saves
+	 * the search through all leases.
 	 */
 	void checkOwner(QueueKey queueKey, String owner, String reason) {
 		LeaseRequest request = this.queues.requestOf(queueKey, owner);

@@ -41,9 +41,9 @@ final class LocalQueue {
 	private int contenders;
 
 	/**
-	 * By how much the limit of contenders is lowered. The contender of a reader costs
-	 * several commands even if it never wins. So each reader that times out behind a
-	 * writer halves the limit, and each grant raises it by one.
+	 * By how much the limit of contenders for readers is lowered. The contender of a
+	 * reader costs several commands even if it never wins. So each reader that times out
+	 * behind a writer halves the limit, and each grant raises it by one.
 	 */
 	private int withheld;
 
@@ -53,7 +53,8 @@ final class LocalQueue {
 	private @Nullable List<Contender> vacated;
 
 	/**
-	 * The waiters that wait only for a last reply, so that a reply need not visit all.
+	 * The waiters whose time is over and that wait only for a last reply. With this set,
+	 * a reply need not search the whole queue for them.
 	 */
 	private @Nullable Set<Waiter> overdue;
 
@@ -219,8 +220,8 @@ final class LocalQueue {
 	 * out.
 	 * <p>
 	 * In an ordered queue, a waiter inherits an earlier place only near the end of its
-	 * wait time. Under overload, all waiters get to the front that late, and the store
-	 * would otherwise keep the lock for one departed waiter after the other.
+	 * wait time. Under overload, all waiters reach the front that late. Without inherited
+	 * places, the store would reserve the lock for one departed waiter after the other.
 	 * @return the contenders to be closed
 	 */
 	List<Contender> takeUnneededContenders(LockClock clock) {
@@ -270,7 +271,8 @@ final class LocalQueue {
 	boolean replyAfterGrant(Contender winner) {
 		HeldLease held = leaseOf(winner.request().owner());
 		if (held != null && held.hasEnded()) {
-			// Its release may have been sent before the store read the request
+			// The lease's release may have reached the store before this request, which
+			// would then have taken the lock again
 			held.setLateContender(winner);
 		}
 		return winner.waiter() != null || held != null;
@@ -291,6 +293,8 @@ final class LocalQueue {
 		this.grantedAt = winner.lease().acquiredAt();
 		Waiter next = claimOutOfTurn();
 		if (next != null) {
+			// A watcher has chosen who gets the grant. The winner's own waiter may stay
+			// in the queue, so the first waiter needs a new contender
 			this.unserved = this.first;
 		}
 		else {

@@ -20,7 +20,8 @@ final class LockClock {
 	private static final Log logger = LogFactory.getLog(LockClock.class);
 
 	/**
-	 * The time of day has a resolution of a millisecond, on some systems of 16.
+	 * By how much the clocks may drift apart without a gap. The time of day has a
+	 * resolution of 1 ms, and on some systems of 16 ms.
 	 */
 	private static final long TOLERANCE = Duration.ofMillis(20).toNanos();
 

@@ -103,7 +103,8 @@ final class LockEngine implements StoreListener {
 		this.callers = new CallerLookup(this.view, store, notes, settings.responseTimeout());
 		this.stuckHolders = new StuckHolders(this.view, this.callers, warnings);
 		this.watchers.add(notes);
-		// Before the pool's watcher, so that the survivor of a deadlock goes first
+		// The first watcher that chooses the next holder decides. Deadlock detection
+		// precedes the pool's watcher, so that the survivor of a deadlock goes first
 		if (settings.deadlockDetection()) {
 			this.watchers
 				.add(new NestedWaits(this.view, store.notes(), this.timer, settings.responseTimeout(), warnings));
@@ -312,8 +313,9 @@ final class LockEngine implements StoreListener {
 
 	/**
 	 * Wait until the store has confirmed all releases, including those for which their
-	 * callers did not wait, and those that late replies need. A lock passes through the
-	 * stages below in order.
+	 * callers did not wait, and those that late replies need. The loop checks the four
+	 * stages in the order in which a lock passes through them, so it cannot miss one that
+	 * moves on.
 	 */
 	private void awaitReleases(long deadline) throws InterruptedException, TimeoutException {
 		while (this.dispatcher.hasRequestsUnderWay() || this.queues.haveLeases() || this.leases.areBeingReleased()

@@ -72,8 +72,8 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	private final List<LockListener> listeners;
 
 	/**
-	 * Shared by all engines. A thread may continue while the template is stopped and
-	 * started again, and must learn that it has lost its locks.
+	 * The leases of each thread, which all engines share. A thread may continue while the
+	 * template is stopped and started again, and must learn that it has lost its locks.
 	 */
 	private final ThreadLeases threadLeases = new ThreadLeases();
 
@@ -410,7 +410,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	}
 
 	/**
-	 * Describe an owner by the part of its token that may be shown.
+	 * Describe an owner by the part of its ID that may be shown.
 	 * @param owner the owner ID
 	 * @param heldFor for how long it has held a lock, or null if it holds none or that is
 	 * unknown
@@ -453,7 +453,8 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 			LockEngine current = this.lifecycle.current();
 			String holder = (failure != null) ? null : before.holder();
 			if (holder != null && current != null) {
-				// The store tells this instance only if it listens already
+				// Tell the local holders directly, because the store's message arrives
+				// only if this instance is listening already
 				current.watch().releasedByForce(holder);
 				before.others().forEach(current.watch()::releasedByForce);
 			}
@@ -486,7 +487,8 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	public void stop(Runnable callback) {
 		LockEngine current = this.lifecycle.current();
 		if (this.runsUntilDestroyed && current != null) {
-			// A bean may wait for such a caller when it is destroyed
+			// End the waits that would outlast the shutdown time-out, because the
+			// destruction of a bean may wait for such a caller
 			long end = this.clock.nanoTime() + this.shutdownTimeout.toNanos();
 			current.waits().close((waiter) -> !waiter.isOverdue(end));
 		}

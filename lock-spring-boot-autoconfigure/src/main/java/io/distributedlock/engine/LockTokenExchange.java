@@ -39,15 +39,17 @@ import org.springframework.util.Assert;
 final class LockTokenExchange {
 
 	/**
-	 * Ends the owner of a use key that is held for a few round trips only. Other uses
-	 * wait for it, so that a periodic extension never makes a save fail.
+	 * The suffix of the owner ID with which an extension takes the use key, for a few
+	 * round trips only. Other uses wait for it, so that a periodic extension never makes
+	 * a save fail.
 	 */
 	private static final String EXTENDING = "-extending";
 
 	private static final long POLL_INTERVAL = Duration.ofMillis(5).toNanos();
 
 	/**
-	 * An action may take long, and the extension that waits for it is not urgent.
+	 * How often to ask for a use key that an action holds. The action may take long, and
+	 * the extension or release that waits for it is not urgent.
 	 */
 	private static final long SLOW_POLL_INTERVAL = Duration.ofMillis(50).toNanos();
 
@@ -95,12 +97,13 @@ final class LockTokenExchange {
 		});
 		try {
 			transfer(lease, owner, ttl);
-			// Only now, so that a failure leaves the thread with a lease that guards its
-			// commit
+			// Release the lease only after the use has begun, so that a failure leaves
+			// the thread with a lease that guards its commit
 			LeaseHandle use = inTransaction ? begin(specOf(lease), token) : null;
 			entry.releaseAtOnce();
 			if (use != null) {
-				// The caller will not get the token, or must not work with it
+				// A rollback releases the token, because the caller will then not get it,
+				// or must not work with it
 				this.transactionHooks.onRollback(useOf(use)::releaseAtEnd);
 				use.release();
 			}
@@ -220,7 +223,8 @@ final class LockTokenExchange {
 		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", waitTime);
 		LeaseRequest request = useKey;
 		try {
-			// Again, as another use may have extended the token since
+			// Read the lock again, because another use may have extended the token before
+			// this one got the use key
 			long sentAt = this.clock.nanoTime();
 			LockState state = await(key, this.services.store().inspect(key));
 			ownerOf(state, token);
@@ -254,8 +258,8 @@ final class LockTokenExchange {
 			return;
 		}
 		TokenOwner owner = ownerOf(await(key, this.services.store().inspect(key)), token);
-		// A client that saves while it extends must not conclude that it has lost the
-		// lock
+		// Wait for a running use. A refusal would make a client that extends during its
+		// own save believe that it has lost the lock
 		LeaseRequest useKey = takeUseKey(key, owner, options.ttl(), EXTENDING, waitTime(spec));
 		try {
 			extend(key, owner, ttl);
@@ -278,7 +282,8 @@ final class LockTokenExchange {
 			own.releaseAtEnd();
 			return ReleaseOutcome.STILL_HELD;
 		}
-		// A client that goes away while it saves cannot try again
+		// Wait for a running use, because a client that leaves during its own save cannot
+		// repeat the release
 		LeaseHandle use = begin(spec, token, waitTime(spec));
 		useOf(use).releaseAtEnd();
 		return use.release();
@@ -307,7 +312,7 @@ final class LockTokenExchange {
 	}
 
 	/**
-	 * Keep other uses out.
+	 * Acquire the token's use key, which keeps other uses of the token out.
 	 * @param waitTime how long to wait for a use that is more than an extension
 	 */
 	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose, Duration waitTime) {
@@ -321,7 +326,8 @@ final class LockTokenExchange {
 					return request;
 				}
 				Duration waited = Duration.ofNanos(this.clock.nanoTime() - startedAt);
-				// A quorum names the owner itself if it has granted an earlier request
+				// The wait is also brief if a quorum names this owner as the holder,
+				// which it does if it has granted an earlier request
 				boolean brief = busy.holder().endsWith(EXTENDING) || busy.holder().equals(request.owner());
 				if (waited.compareTo(waitTime) >= 0
 						&& (!brief || waited.compareTo(this.services.settings().responseTimeout()) > 0)) {

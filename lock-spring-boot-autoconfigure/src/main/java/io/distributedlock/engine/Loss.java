@@ -15,8 +15,8 @@ import io.distributedlock.LockedSection.Origin;
 record Loss(String reason, Kind kind) {
 
 	/**
-	 * Describe a loss that is noticed now. If the time of the lease is over, that came
-	 * first.
+	 * Describe a loss that is noticed now. If the lease has expired by now, the expiry
+	 * counts as the kind of loss, whatever the reason.
 	 */
 	static Loss of(HeldLease lease, String reason, long now) {
 		if (!lease.isExpired(now)) {
@@ -53,7 +53,8 @@ record Loss(String reason, Kind kind) {
 	}
 
 	/**
-	 * The holder may notice a loss before the {@link LeaseWatch} does.
+	 * Return the recorded loss of a lease. If there is none, derive it, because the
+	 * holder may notice a loss before the {@link LeaseWatch} does.
 	 */
 	private static Loss find(HeldLease lease, long now) {
 		Loss loss = lease.loss();

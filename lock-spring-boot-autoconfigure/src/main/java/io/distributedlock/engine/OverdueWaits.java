@@ -93,7 +93,8 @@ final class OverdueWaits {
 	/**
 	 * Return whether the latest reply of the store ends a wait. An unusable reply, as
 	 * after a broken connection, does so only if the store is known to be down, or has
-	 * had enough time for a better reply. A pause of this JVM does not count as such.
+	 * had enough time for a better reply. A pause of this JVM does not count towards that
+	 * time.
 	 */
 	private boolean isEndedByReply(Waiter waiter, Contender contender, long now) {
 		long since = (isLate(waiter, now) || waiter.phase() == Phase.LATE_REPLY) ? now : waiter.startedAt();
@@ -110,8 +111,8 @@ final class OverdueWaits {
 
 	/**
 	 * End the waiters whose wait time is over. They were waiting only for this reply,
-	 * which gave the lock to another thread of this JVM. Those that ask for a permit
-	 * themselves may still get one.
+	 * which gave the lock to another thread of this JVM. Waiters with their own request
+	 * for a permit are left alone, as they may still get one.
 	 */
 	void endOthers(QueueKey queueKey, HeldLease holder) {
 		long now = this.clock.nanoTime();
@@ -136,8 +137,8 @@ final class OverdueWaits {
 			waiter.beginPhase(Phase.LATE_REPLY, now + responseTimeout);
 		}
 		else if (ended == Phase.WAIT_TIME) {
-			// If this end lies in the past, a pause has kept the request from being
-			// repeated
+			// This phase may end in the past if a pause has kept the request from being
+			// repeated. The waiter then counts as late, and gets the next phase
 			waiter.beginPhase(Phase.LAST_REPLY, timeoutStart + responseTimeout);
 		}
 		else {
@@ -180,7 +181,8 @@ final class OverdueWaits {
 			this.dispatcher.ask(contender);
 		}
 		long age = now - contender.askedAt(now);
-		// A long time in the backlog is no sign of a pause
+		// Count at most one response time-out in the backlog. Otherwise the phase would
+		// end in the past, which would be taken for a pause of this JVM
 		return now
 				- (contender.isHeldBack() ? Math.min(age, this.services.settings().responseTimeout().toNanos()) : age);
 	}
@@ -239,7 +241,8 @@ final class OverdueWaits {
 		Contender contender = (replied || waiter.lastAsked() == null) ? current : waiter.lastAsked();
 		HeldLease lease = this.queues.lease(waiter.queueKey());
 		boolean heldHere = lease != null && lease.isHeld(now);
-		// A reply that arrives now may have taken the contender out of the queue
+		// Use the last contender even if a reply has just taken it out of the queue,
+		// unless it has won the lock for another thread
 		if (contender != null && !heldHere && (contender.equals(current) || !contender.isWon())) {
 			endWithLatestReply(waiter, contender);
 		}
@@ -289,7 +292,8 @@ final class OverdueWaits {
 					+ "If it is only slow, raise 'distributed-lock.response-timeout'.";
 		}
 		for (Throwable each = cause; each != null; each = each.getCause()) {
-			// A quorum names the failures of its nodes only in its message
+			// Search the message too, because a quorum names the failures of its nodes
+			// only there
 			if (each instanceof UnknownHostException
 					|| String.valueOf(each.getMessage()).contains("Connection refused")) {
 				return "No store accepts connections at that address: start it, or correct the address."
@@ -298,7 +302,8 @@ final class OverdueWaits {
 								: "");
 			}
 		}
-		// The store may have replied at once, for example that it is full
+		// Do not call the store slow or unreachable: it may have replied at once, for
+		// example that it is full
 		return "Check the store for that cause.";
 	}
 

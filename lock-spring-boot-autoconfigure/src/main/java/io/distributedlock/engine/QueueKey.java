@@ -28,7 +28,8 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 		@Nullable Duration minHold, boolean fair, int permits, boolean mark, int number, boolean waits) {
 
 	/**
-	 * Enough to let readers in by the hundred, and few enough not to delay other locks.
+	 * The most contenders of one queue. This many let readers in by the hundred, and
+	 * their requests do not yet delay other locks.
 	 */
 	private static final int MAX_CONTENDERS = 512;
 
@@ -98,7 +99,8 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 	}
 
 	/**
-	 * Uses only two of the components, as keys rarely differ in the others alone.
+	 * Hash only the key and the number, because queues rarely differ in their options
+	 * alone.
 	 */
 	@Override
 	public int hashCode() {

@@ -208,6 +208,9 @@ final class QueueRegistry {
 			count(queue, before);
 			unneeded = queue.takeUnneededContenders(this.clock);
 			boolean arrived = queue.size() > before;
+			// The contender of a new waiter, or the only one of an exclusive lock, starts
+			// on this thread. Waiters of a lock with several holders move up when another
+			// is granted, so the timer starts theirs: see startSoon
 			needed = (arrived || queueKey.permits() == 1) ? contenderIfNeeded(queue, queueKey) : null;
 			movedUp = allNeededContenders(queue, queueKey);
 			if (queue.isUnused()) {

@@ -10,8 +10,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides whether a thread may re-enter a lock that it already holds.
  * <p>
- * A lease that only the transaction of the thread keeps counts as released. The thread
- * enters it when it would have got the lock without the transaction.
+ * If the locked code has ended and only the thread's transaction still holds the lease,
+ * the next call counts as a new caller. It enters the lease as soon as the lock would
+ * have been free without the transaction.
  */
 final class Reentrancy {
 
@@ -82,7 +83,8 @@ final class Reentrancy {
 
 	/**
 	 * Wait for an exclusive lock that the transaction of the current thread keeps. The
-	 * store would never grant it.
+	 * wait is local, because the store would never grant the lock while that transaction
+	 * is open.
 	 * @return an entry, or null if there is no such lock, the wait time is over, or the
 	 * thread is interrupted
 	 */

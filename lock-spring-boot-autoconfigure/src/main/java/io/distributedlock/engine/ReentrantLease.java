@@ -51,8 +51,8 @@ abstract class ReentrantLease implements Holding {
 	private volatile boolean releasePostponed;
 
 	/**
-	 * Whether there was more than one entry. Written before {@link #entries} changes,
-	 * read after it has.
+	 * Whether there was more than one entry. The field need not be volatile, because it
+	 * is written before {@link #entries} changes and read afterwards.
 	 */
 	private boolean enteredAgain;
 
@@ -197,8 +197,8 @@ abstract class ReentrantLease implements Holding {
 	}
 
 	/**
-	 * Return whether there was more than one entry. The last one does not know what was
-	 * done under the others.
+	 * Return whether there was more than one entry. If so, the lease may have been used
+	 * even though its last entry is discarded unused.
 	 */
 	boolean wasEnteredAgain() {
 		return this.enteredAgain;

@@ -64,7 +64,8 @@ final class Refusals {
 
 	private @Nullable Integer limitOf(Waiter waiter) {
 		Integer own = waiter.spec().maxWaiters();
-		// Lock.lock() cannot report a busy lock, so it would only try again
+		// The default limit does not apply to Lock.lock(), which cannot report a busy
+		// lock and would only try again
 		return (own != null || waiter.blocksWithoutLimit()) ? own : this.services.settings().maxWaiters();
 	}
 
@@ -83,8 +84,8 @@ final class Refusals {
 	}
 
 	/**
-	 * Return whether the store has yet to say that the lock is busy for a caller. Only
-	 * while the caller's queue is locked.
+	 * Return whether the store has yet to say that the lock is busy for a caller. Call
+	 * this only while the caller's queue is locked.
 	 */
 	private static boolean mayEnter(Waiter waiter) {
 		Contender own = waiter.contender();

@@ -20,8 +20,8 @@ abstract class RenewableLease extends ReentrantLease {
 	private static final long FIXED_DRIFT = Duration.ofMillis(2).toNanos();
 
 	/**
-	 * Leases are visited twice a second, so renewing still earlier would not let more of
-	 * them share a command.
+	 * The most by which a renewal may be early. Leases are visited twice a second, so
+	 * renewing still earlier would not let more of them share a command.
 	 */
 	private static final long MAX_SLACK = Duration.ofMillis(500).toNanos();
 

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 final class RequestDispatcher {
 
 	/**
-	 * Keeps scripts short, as they delay all other commands.
+	 * The most contenders in one request. A longer script would delay all other commands.
 	 */
 	private static final int BATCH_SIZE = 128;
 
@@ -49,7 +49,8 @@ final class RequestDispatcher {
 	private static final int CONTENDERS_PER_INTERVAL = 2000;
 
 	/**
-	 * A shorter backlog is soon worked off, and lets callers wait for a failover.
+	 * From this many held-back requests on, new callers may be refused. Below it they
+	 * wait, for example through a failover.
 	 */
 	static final int LONG_BACKLOG = 10_000;
 
@@ -60,7 +61,7 @@ final class RequestDispatcher {
 	private final LockClock clock;
 
 	/**
-	 * Supplied late, as the listener itself needs the contenders.
+	 * Supplies the listener, which is created later because it needs this dispatcher.
 	 */
 	private final Supplier<Listener> listener;
 
@@ -107,8 +108,8 @@ final class RequestDispatcher {
 	}
 
 	/**
-	 * Return whether a reply is missing. It may need a release, even if its contender was
-	 * closed and the store has confirmed a release since.
+	 * Return whether a request has no reply yet. A stop must wait for it, because a late
+	 * grant has to be released, even if the store has confirmed an earlier release.
 	 */
 	boolean hasRequestsUnderWay() {
 		return this.underWay.get() > 0;
@@ -210,7 +211,8 @@ final class RequestDispatcher {
 	 */
 	void close(Contender contender) {
 		boolean closed = contender.close();
-		// Not earlier, as another thread may be about to start it
+		// Remove the contender only after closing it, because another thread that is
+		// starting it could otherwise add it again
 		this.open.remove(contender.request().owner());
 		if (contender.isHeldBack()) {
 			this.backlog.remove(contender);
@@ -282,7 +284,8 @@ final class RequestDispatcher {
 		if (contender.isOpen() && contender.isOutdated(sentAt)) {
 			ask(contender);
 		}
-		// If this machine was suspended, part of the lease has passed unnoticed
+		// A grant is too late if little of its lease is left, or if this machine was
+		// suspended since the request, so that the rest is unknown
 		else if (!lease.isFitToEnter(now) || !this.clock.hasRunSince(sentAt)) {
 			grantCameTooLate(contender, sentAt);
 		}
@@ -290,7 +293,8 @@ final class RequestDispatcher {
 			if (!this.listener.get().granted(contender)) {
 				this.releases.release(contender.request(), 0, false);
 			}
-			// Remove it only now, so that the owner can always be found
+			// Remove the contender only after its lease is in the queue, so that a
+			// message about this owner always finds one of them
 			this.open.remove(contender.request().owner());
 		}
 		else {
@@ -386,7 +390,7 @@ final class RequestDispatcher {
 		List<Contender> due = new ArrayList<>();
 		for (Contender contender : this.open.values()) {
 			if (!contender.hasAsked()) {
-				// Another thread is starting it
+				// Another thread is about to send its first request
 				continue;
 			}
 			if (contender.isCheckDue(now)) {

@@ -61,8 +61,8 @@ final class StoreHealth {
 	}
 
 	/**
-	 * Record that a call has failed, or got no reply in time. It may be repeated, so this
-	 * is not an outage yet. Neither is a refusal.
+	 * Record that a call has failed, or got no reply in time. An outage begins only if
+	 * calls keep failing for the response time-out, and refusals do not count for it.
 	 */
 	void failed(Throwable cause) {
 		LockStoreException failure = storeFailure(cause);

@@ -67,8 +67,9 @@ final class ThreadLeases {
 	}
 
 	/**
-	 * Return whether the thread no longer has a lease. It has the lease until it releases
-	 * it, even if the engine has stopped, or until a lease that it has left behind ends.
+	 * Return whether the thread no longer has a lease. A lease stays with its thread
+	 * until it is released or detached, even after a stop of the engine. A lease that was
+	 * left behind is also gone once it has ended.
 	 */
 	private static boolean isGone(HeldLease lease) {
 		return !lease.isEntered() || !lease.isAttached() || (lease.isLeftBehind() && lease.hasEnded());

@@ -174,7 +174,9 @@ public final class ThreadTasks {
 			this.dropped = new AtomicInteger();
 		}
 		else {
-			// Only the end of a task that has acquired all of them may end their guard
+			// The dropped entries must prevent commits until a task ends that has
+			// acquired all of them. So keep the earliest number, and the executor's task
+			// only if they share it
 			this.firstDropped = new Entry(first.handle(), Math.min(first.number(), entry.number()),
 					Objects.equals(first.executorTask(), entry.executorTask()) ? first.executorTask() : null);
 		}

@@ -77,8 +77,9 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 	private final Sweep sweep;
 
 	/**
-	 * Completes the waits that end without the lock. Under overload, a grant would queue
-	 * behind thousands of them while its lock stands idle.
+	 * Completes the waits that end without the lock. They have their own pool, because
+	 * under overload a grant would queue behind thousands of them while its lock stands
+	 * idle.
 	 */
 	private final Executor failureExecutor = CompletionThreads.create();
 
@@ -331,8 +332,8 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 	 * @return whether there was no room
 	 */
 	private boolean turnAwayIfFull(Waiter waiter) {
-		// Lock.lock() cannot report a busy lock. Its waiters each occupy a thread, which
-		// bounds their number
+		// Callers of Lock.lock() are never turned away, as it cannot report a busy lock.
+		// Each of them occupies a thread, which bounds their number
 		if (waiter.blocksWithoutLimit()) {
 			return false;
 		}
@@ -382,7 +383,8 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 		if (contender.queueKey().permits() > 1) {
 			warnOfOtherPermits(contender);
 		}
-		// The waiters behind it have been reported when they arrived
+		// Tell the listeners only of the contender's own waiter. They were told of the
+		// waiters behind it when those arrived
 		Waiter asking = contender.waiter();
 		if (asking != null && contender.isFoundBusy()) {
 			this.services.listeners().contended(asking);
@@ -510,7 +512,8 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 		catch (CompletionException ex) {
 			LockException failure = (LockException) Futures.unwrapAll(ex);
 			if (failure instanceof LockNotAcquiredException) {
-				// The thread that made the caller give way has created it
+				// Show the caller's stack, not that of the thread that made it give way
+				// and created the exception
 				failure.fillInStackTrace();
 			}
 			throw failure;

@@ -61,8 +61,8 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	private volatile int claimed;
 
 	/**
-	 * The granted lease, until the thread that claimed this waiter wakes the caller. Kept
-	 * here to avoid an allocation per acquisition.
+	 * The granted lease, until the thread that claimed this waiter wakes the caller.
+	 * Storing it here saves an allocation for each acquisition.
 	 */
 	private @Nullable HeldLease lease;
 
@@ -283,7 +283,8 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 	}
 
 	/**
-	 * Hide this from the listeners unless its lease is used. Only before it queues up.
+	 * Hide this waiter from the listeners unless its lease is used. Call this before it
+	 * queues up.
 	 */
 	void makeTentative() {
 		this.tentative = true;

@@ -109,7 +109,8 @@ final class WaitingFuture<T> extends CompletableFuture<T> {
 	}
 
 	/**
-	 * Fail the future rather than the call, so that no lease is left without an owner.
+	 * Fail this future if a thread of the store or the timer is about to block for it.
+	 * Merely throwing would leave the wait running, and nobody would release its lease.
 	 */
 	private void refuseToBlockLocks() {
 		if (!isDone() && LockThreads.isCurrent()) {

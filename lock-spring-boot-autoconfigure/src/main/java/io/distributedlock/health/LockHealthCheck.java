@@ -23,8 +23,9 @@ import org.jspecify.annotations.Nullable;
 final class LockHealthCheck {
 
 	/**
-	 * As long as callers wait for Redis by default. A silent connection is replaced in
-	 * half of that time.
+	 * The time limit of the check, which is as long as callers wait for Redis by default.
+	 * That leaves time for a new attempt, because a silent connection is replaced in half
+	 * of it.
 	 */
 	private static final Duration TIMEOUT = Duration.ofSeconds(2);
 

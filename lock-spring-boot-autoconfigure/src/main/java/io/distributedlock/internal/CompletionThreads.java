@@ -47,7 +47,8 @@ public final class CompletionThreads {
 		private CompletionThread(ForkJoinPool pool, int number) {
 			super(pool);
 			setName("distributed-lock-completion-" + number);
-			// The default class loader does not find the classes of an executable archive
+			// A ForkJoinPool gives its threads the system class loader, which does not
+			// find the classes of an executable archive
 			setContextClassLoader(CompletionThreads.class.getClassLoader());
 		}
 

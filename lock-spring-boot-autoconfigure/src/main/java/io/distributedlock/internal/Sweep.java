@@ -72,7 +72,8 @@ public final class Sweep {
 	}
 
 	private void run(long due) {
-		// A run that is due at once must not overtake its own plan
+		// Take the lock, because a run that is due at once could start before its plan is
+		// stored
 		this.planning.lock();
 		try {
 			Plan current = this.plan;

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Logs warnings that may repeat, without flooding the log: the first one at once, then
- * once a minute the latest one and the number of others. At debug level, the log has each
- * of them. Advice that stays true is logged only once: see {@link #isFirst}.
+ * once a minute one of the others, with their number. At debug level, the log has each of
+ * them. Advice that stays true is logged only once: see {@link #isFirst}.
  *
  * @since 0.1.0
  * @hidden

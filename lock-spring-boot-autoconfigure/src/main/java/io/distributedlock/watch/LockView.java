@@ -29,10 +29,10 @@ public interface LockView {
 	String instance();
 
 	/**
-	 * Describe an owner by the part of its token that may be shown.
+	 * Describe an owner by the part of its ID that may be shown.
 	 * @param owner the owner ID
 	 * @param heldFor for how long it has held a lock, or null if that is unknown
-	 * @return the owner, or null if the token belongs to another program
+	 * @return the owner, or null if the ID belongs to another program
 	 */
 	@Nullable LockHolder describe(String owner, @Nullable Duration heldFor);
 

@@ -28,16 +28,18 @@ public interface WaitWatcher {
 	Duration SWEEP_DELAY = Duration.ofMillis(500);
 
 	/**
-	 * Meet a caller, once and on its own thread. That is before it queues up behind other
-	 * callers of this instance, or else when it has waited 20 ms for the store.
+	 * Called once when a caller begins to wait, on its own thread: before it queues up
+	 * behind other callers of this instance, or else when it has waited 20 ms for the
+	 * store.
 	 * @param waiting the caller, which may be overdue
 	 */
 	default void arrives(Waiting waiting) {
 	}
 
 	/**
-	 * Look at a caller that has {@link #arrives arrived} and queued up, on its own
-	 * thread. The next look may be early, for the sake of another watcher.
+	 * Called repeatedly while a caller that has {@link #arrives arrived} waits in its
+	 * queue, on its own thread. The next call comes earlier than requested if another
+	 * watcher has asked for that.
 	 * @param waiting the caller, which may be overdue
 	 * @return the nanoseconds until the next look, or {@link #NEVER}
 	 */
@@ -70,14 +72,14 @@ public interface WaitWatcher {
 	}
 
 	/**
-	 * Learn, on the timer, that callers have arrived since the last sweep. One sweep
-	 * serves any number of them.
+	 * Called on the timer if callers have begun to wait since the last sweep. One call
+	 * stands for any number of them.
 	 */
 	default void sweep() {
 	}
 
 	/**
-	 * Learn that the engine stops. All waits have ended, and the store still runs.
+	 * Called when the engine stops. All waits have ended, and the store still runs.
 	 */
 	default void stop() {
 	}

@@ -71,7 +71,8 @@ public interface Waiting {
 	boolean hasEnded();
 
 	/**
-	 * Return why the caller got no lock. Only for an action of {@link #whenEnded}.
+	 * Return why the caller got no lock. Call this only from an action of
+	 * {@link #whenEnded}.
 	 * @return the obstacle, or null if the lock was granted
 	 */
 	@Nullable Obstacle obstacle();
@@ -83,7 +84,8 @@ public interface Waiting {
 	void whenEnded(Runnable action);
 
 	/**
-	 * Return the next waiter of the same queue. Only for {@link WaitWatcher#goesFirst}.
+	 * Return the next waiter of the same queue. Call this only from
+	 * {@link WaitWatcher#goesFirst}.
 	 * @return the waiter, or null if this is the last
 	 */
 	@Nullable Waiting next();

@@ -69,7 +69,7 @@ public final class ForcedRelease {
 				(released.since() != null) ? " since " + released.since() : ""));
 		this.lockEvents.accept(new LockEvent.ForceReleased(released.key(), holder, principal));
 		Map<String, @Nullable Object> data = new HashMap<>();
-		// Audit events are often written to a log without escaping
+		// Escape the key, because audit events are often written to a log as they are
 		data.put("key", LockException.printable(released.key()));
 		if (holder != null) {
 			data.put("holder", holder);

@@ -154,8 +154,9 @@ public final class LockInspector {
 	}
 
 	/**
-	 * Leave out the idle locks of jobs, unless a caller waits for one. Any lock may be
-	 * that of a job, as other instances can have jobs that this one does not know.
+	 * Leave out the idle locks of jobs, unless a caller waits for one. This reads the job
+	 * record of every lock, because other instances can have jobs that this one does not
+	 * know.
 	 */
 	private List<LockState> withoutIdleLocks(List<LockState> locks) {
 		List<Boolean> idle = awaitAll(locks.stream().map(this::isIdle));
