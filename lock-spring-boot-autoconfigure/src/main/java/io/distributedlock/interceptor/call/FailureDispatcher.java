@@ -28,7 +28,7 @@ import org.springframework.util.ClassUtils;
  */
 final class FailureDispatcher {
 
-	// Applications may have set the level of this logger
+	// The logger keeps its former name, as applications may have set its level
 	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.call.LockFailures");
 
 	private final Supplier<? extends @Nullable LockFailureHandler> handler;
@@ -97,7 +97,8 @@ final class FailureDispatcher {
 		return switch (call.method().onStoreFailure()) {
 			case THROW -> handleByDefault(reason, invocation, definition);
 			case SKIP -> {
-				// The engine reports an outage, but leaves a refusal to its caller
+				// Warn only of a refusal. The engine reports an outage itself, but leaves
+				// a refusal to its caller
 				if (!(reason instanceof LockStoreUnavailableException)) {
 					String method = LockedMethod.describe(invocation.getMethod());
 					this.warnings.warn(logger, "%s is skipped for as long as the store refuses its lock: %s"

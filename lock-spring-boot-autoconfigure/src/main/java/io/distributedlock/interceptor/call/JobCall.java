@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
 record JobCall(LockedCall call, @Nullable JobRun run) {
 
 	static JobCall of(LockedCall call, @Nullable JobRegistry jobs, Firing firing) {
-		// A record belongs to one exclusive lock
+		// A job has a record only if the call has one job lock, because a record belongs
+		// to one exclusive lock
 		boolean single = call.definitions().stream().filter((definition) -> definition.job() != null).count() == 1;
 		List<LockSpec> specs = new ArrayList<>(call.specs());
 		JobRun run = null;

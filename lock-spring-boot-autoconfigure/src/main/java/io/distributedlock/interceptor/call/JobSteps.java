@@ -69,7 +69,7 @@ final class JobSteps extends LockInterceptor.Steps {
 	}
 
 	/**
-	 * The locks are released even if the record fails.
+	 * Record the end of the run, and then release the locks, even if the record fails.
 	 */
 	@Override
 	CompletionStage<?> endAsync(LockLeases leases, @Nullable Throwable failure) {

@@ -25,7 +25,7 @@ import org.springframework.core.log.LogMessage;
  */
 final class LateResults {
 
-	// Applications may have set the level of this logger
+	// The logger is named after LockInterceptor, as applications may have set its level
 	private static final Log logger = LogFactory.getLog(LockInterceptor.class);
 
 	private final Warnings warnings = new Warnings();

@@ -54,7 +54,8 @@ final class OnceSteps extends LockInterceptor.Steps {
 			return leases;
 		}
 		catch (Throwable ex) {
-			// Unlike a release, this does not wait for the transaction of the duplicate
+			// Discard the unused locks. A release would keep them until the transaction
+			// of the duplicate has ended
 			leases.stream()
 				.map(ThreadBoundLease::discardAsync)
 				.toList()
@@ -69,7 +70,8 @@ final class OnceSteps extends LockInterceptor.Steps {
 		}
 		catch (CompletionException ex) {
 			if (ex.getCause() instanceof RuntimeException cause) {
-				// It was created on a thread of the store
+				// Give the exception the stack trace of the caller, as it was created on
+				// a thread of the store
 				cause.fillInStackTrace();
 				throw cause;
 			}

@@ -146,8 +146,8 @@ record PublisherExecution(SingletonSupplier<LockOperations> lockOperations, Fail
 	}
 
 	/**
-	 * Take a step of a job or of {@code onceFor}. It may end on a thread of the store,
-	 * which must not run code of the application.
+	 * Take a step of a job or of {@code onceFor}, and continue on another thread. The
+	 * step may end on a thread of the store, which must not run code of the application.
 	 */
 	private static Mono<?> step(Supplier<CompletableFuture<?>> step) {
 		return Mono.defer(() -> Mono.fromFuture(step.get(), true)).publishOn(Schedulers.boundedElastic());
@@ -217,8 +217,9 @@ record PublisherExecution(SingletonSupplier<LockOperations> lockOperations, Fail
 	}
 
 	/**
-	 * Cancel the body when a lock is lost. A value of the other publisher does this, but
-	 * its error would not.
+	 * Cancel the body when a lock is lost. The loss is signalled as a value and turned
+	 * into an error afterwards, because {@code takeUntilOther} would not cancel the body
+	 * on an error.
 	 */
 	private static Flux<Object> untilLost(Flux<Object> body, SubscriptionLocks locks) {
 		Sinks.One<LockLostException> lost = lost(locks);

@@ -141,9 +141,9 @@ final class ReactiveHold {
 	}
 
 	/**
-	 * Acquire the lock inside this hold. A subscription that waits for its turn also
-	 * waits for the lock itself, which ends the wait in time. The first subscription of a
-	 * scope gets the lock in this way.
+	 * Acquire the lock inside this hold. A subscription that has to wait for its turn
+	 * also requests the lock from the operations. That request ends the wait when the
+	 * wait time is over, and it gets the lock for the first subscription of a scope.
 	 * @param operations the locks
 	 * @param spec the lock and its settings
 	 * @return the acquisition. {@link #enter} must follow if it succeeds
@@ -174,7 +174,8 @@ final class ReactiveHold {
 	}
 
 	private boolean mayEnter(LockSpec next) {
-		// A writer that finds a shared lease must not wait: enter() refuses it
+		// Nobody waits for a shared lease: readers enter at once, and enter() refuses a
+		// writer
 		boolean shared = this.root != null && this.root.permits() == Integer.MAX_VALUE;
 		return shared || (!this.resting && (this.inner == 0 || (this.innerAreReaders && isReader(next))));
 	}
@@ -193,7 +194,8 @@ final class ReactiveHold {
 	}
 
 	private void checkReentrant(LockSpec inner) {
-		// Other readers may run beside this one, even inside an exclusive lease
+		// A writer inside a reader is refused, because other readers may run beside that
+		// reader, even inside an exclusive lease
 		boolean insideReader = this.spec != null && isReader(this.spec);
 		if ((insideReader && !isReader(inner)) || (this.root != null && inner.permits() < this.root.permits())) {
 			throw LockAlreadyHeldException.shared(inner.key());
@@ -227,7 +229,8 @@ final class ReactiveHold {
 				removed = this.waiting.removeIf((each) -> each.acquisition() == acquisition);
 			}
 			if (removed) {
-				// Readers behind it may enter now
+				// This subscription no longer waits, so the readers behind it may enter
+				// now
 				passOn(false);
 			}
 		});
@@ -265,17 +268,20 @@ final class ReactiveHold {
 			}
 			current = this.ended ? null : this.root;
 		}
-		// A lock with several holders may have been granted once more
+		// If this hold has no lease, or a lock with several holders was granted once
+		// more, the subscription gets a hold outside this one
 		if (current == null || (current.lease() != acquired && current.permits() > 1)) {
 			return (this.outer != null) ? this.outer.enter(acquired, spec, keep) : outermost(acquired, spec);
 		}
 		if (current.lease() != acquired) {
-			// The store grants an exclusive lock again only after a loss
+			// The outer hold has lost its lease, or the store would not have granted the
+			// exclusive lock again. Give the new lease back, and fail below
 			ThreadBoundLease.discardAsync(acquired);
 		}
 		else if (acquired.isHeld() && spec.permits() >= current.permits()) {
 			if (first) {
-				// In the store, others may be behind a writer that waits for this hold
+				// The scope now has a lease, so let its waiting subscriptions enter. In
+				// the store, they may be queued behind a writer that waits for this hold
 				passOn(false);
 			}
 			return new ReactiveHold(this, spec, current, this.formerKeys);
@@ -329,8 +335,8 @@ final class ReactiveHold {
 	}
 
 	/**
-	 * Apply the {@code minHold} to the later subscriptions of a scope, as the store does
-	 * without one.
+	 * Keep the later subscriptions of a scope out until the {@code minHold} is over.
+	 * Without a scope, the store does that.
 	 */
 	private void keepMinHold(LockLease lease) {
 		Duration minHold = (this.spec != null) ? this.spec.minHold() : null;

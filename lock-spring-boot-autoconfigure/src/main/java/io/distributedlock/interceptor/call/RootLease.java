@@ -12,7 +12,7 @@ import io.distributedlock.internal.LossReactions;
 
 /**
  * The lease at the root of a tree of {@link ReactiveHold holds}. It has one listener for
- * all of them, as there may be many holds during one lease.
+ * its loss, which serves all holds, as there may be many during one lease.
  */
 final class RootLease {
 

@@ -77,7 +77,7 @@ record SubscriptionLease(ReactiveHold hold, LockLease lease) implements LockLeas
 
 	@Override
 	public void detach() {
-		// Belongs to no thread
+		// There is nothing to detach, as this lease belongs to no thread
 	}
 
 	@Override

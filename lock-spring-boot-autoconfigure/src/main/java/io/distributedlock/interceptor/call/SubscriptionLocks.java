@@ -143,11 +143,13 @@ final class SubscriptionLocks {
 		List<Mono<Void>> acquisitions = new ArrayList<>();
 		List<LockSpec> missing = new ArrayList<>();
 		List<Entry> entries = new ArrayList<>();
-		// A scope takes its locks one by one, so acquireAllAsync does not order them
+		// With a scope, the locks are put in order here. A scope takes them one by one,
+		// and not through acquireAllAsync, which would order them
 		for (LockSpec spec : (this.scope != null) ? KeySpellings.inOrder(this.call.specs()) : this.call.specs()) {
 			parts(spec).forEach((part) -> this.specs.merge(part.key(), part, KeySpellings::merge));
 		}
-		// An earlier subscription may hold a separate former key with its current one
+		// Drop a separate former key if another lock of the call includes it. An earlier
+		// subscription may hold it together with its current key
 		for (String key : this.specs.values().stream().flatMap((spec) -> spec.formerKeys().stream()).toList()) {
 			this.specs.computeIfPresent(key, (same, spec) -> spec.isAuxiliary() ? null : spec);
 		}
@@ -191,7 +193,8 @@ final class SubscriptionLocks {
 	}
 
 	/**
-	 * A lease that an outer hold shares cannot be retaken if it runs out during a wait.
+	 * Fail if a lease has run out while the call waited for its other locks. A lease that
+	 * is shared with an outer hold cannot be retaken.
 	 */
 	private void ensureAllHeld() {
 		for (ReactiveHold hold : heldNow()) {
@@ -258,7 +261,8 @@ final class SubscriptionLocks {
 			CompletableFuture<LockLease> acquisition = around.acquire(this.operations, inTime(spec));
 			boolean waits = !acquisition.isDone();
 			follow(acquisition, sink, (lease) -> {
-				// The next subscription must not delay the one that passes the lock on
+				// If another subscription has passed the lock on, continue on another
+				// thread, so as not to delay that subscription
 				Scheduler next = (waits && around.has(lease)) ? Schedulers.boundedElastic() : Schedulers.immediate();
 				add(List.of(around.enter(lease, spec, this.keep)));
 				next.schedule(sink::success);
@@ -339,7 +343,7 @@ final class SubscriptionLocks {
 		if (leases.size() < holds.size()) {
 			holds.forEach((hold) -> ThreadBoundLease.forbidPassing(hold.root().lease()));
 		}
-		// After a cancellation there are none, and the method must not run
+		// After a cancellation there are no leases, and the method must not run
 		Assert.notEmpty(leases, "'leases' must not be empty");
 		return leases;
 	}
@@ -395,7 +399,8 @@ final class SubscriptionLocks {
 			}
 		}
 		if (heldCount() == 0) {
-			// Released meanwhile, perhaps before the reactions were registered
+			// The locks were released meanwhile, perhaps before the reactions were
+			// registered, so remove the reactions here
 			holds.forEach((hold) -> hold.root().forget(this));
 		}
 	}
