@@ -4,12 +4,12 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
@@ -82,19 +82,13 @@ public final class HungRuns {
 		this.sweep.by(call.start() + CHECK_INTERVAL);
 		return (result) -> {
 			call.thread().set(null);
-			if (result instanceof ReleasingFuture<?> future) {
-				CompletionStage<?> work = future;
-				work.whenComplete((value, failure) -> end(call));
-			}
-			else {
-				end(call);
-			}
+			CompletionStage<?> work = (result instanceof ReleasingFuture<?> future) ? future
+					: CompletableFuture.completedFuture(call);
+			work.whenComplete((value, failure) -> {
+				this.watched.remove(call);
+				this.longestCalls.merge(job, elapsedMillis(call), Math::max);
+			});
 		};
-	}
-
-	private void end(Watched call) {
-		this.watched.remove(call);
-		this.longestCalls.merge(call.job(), elapsedMillis(call), Math::max);
 	}
 
 	void check() {
@@ -105,13 +99,11 @@ public final class HungRuns {
 			long elapsed = elapsedMillis(call);
 			if (elapsed >= SHORTEST_MILLIS && elapsed >= 2 * previousMillis(call) && call.holdsUpSchedule(elapsed)
 					&& this.watched.remove(call)) {
-				Thread thread = call.thread().get();
 				this.warnings.warn(logger,
-						("Job '%s' has been running for %d s%s, and holds up its schedule. If it hangs, restart this "
+						("Job '%s' has been running for %d s, and holds up its schedule. If it hangs, restart this "
 								+ "instance, and give its calls timeouts or set its maxHold.")
-							.formatted(LockException.printable(call.spec().key()), elapsed / 1000, (thread != null)
-									? " on thread '" + LockException.printable(thread.getName()) + "'" : ""),
-						"hung " + call.spec().name(), thread);
+							.formatted(LockException.printable(call.spec().key()), elapsed / 1000),
+						"hung " + call.spec().name(), call.thread().get());
 			}
 		}
 	}
@@ -138,10 +130,8 @@ public final class HungRuns {
 			long since = Math.max(now - elapsed, (this.firing.kind() == Kind.CRON) ? this.firing.due() : 0);
 			Stream<PlannedTask> tasks = (this.run != null) ? this.run.history().tasks()
 					: Stream.ofNullable(this.firing.source());
-			return LongStream
-				.concat(this.job.dueTimesAfter(since),
-						tasks.flatMapToLong((task) -> task.expectedAfter(since).stream()))
-				.anyMatch((due) -> due <= now);
+			return this.job.isDueBetween(since, now)
+					|| tasks.anyMatch((task) -> task.expectedAfter(since).orElse(Long.MAX_VALUE) <= now);
 		}
 
 	}

@@ -166,11 +166,11 @@ public final class JobDefinition {
 	}
 
 	/**
-	 * Return when the schedules are next due if a run begins at the given time.
+	 * Return whether any schedule becomes due during a run from one time to another.
 	 */
-	LongStream dueTimesAfter(long start) {
-		return LongStream.concat(nextCron(start).stream(),
-				Stream.concat(this.rates.stream(), this.delays.stream()).mapToLong((interval) -> start + interval));
+	boolean isDueBetween(long start, long end) {
+		return nextCron(start).orElse(Long.MAX_VALUE) <= end
+				|| Stream.concat(this.rates.stream(), this.delays.stream()).anyMatch((gap) -> gap <= end - start);
 	}
 
 	/**

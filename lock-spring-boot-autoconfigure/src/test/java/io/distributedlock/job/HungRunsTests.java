@@ -91,7 +91,7 @@ class HungRunsTests {
 		this.context.getBean(JobRegistry.class).destroy();
 		assertThat(warnings()).singleElement()
 			.asString()
-			.startsWith("Job 'cron' has been running for 60 s on thread 'caller', and holds up its schedule.")
+			.startsWith("Job 'cron' has been running for 60 s, and holds up its schedule.")
 			.contains("maxHold", "HungRunsTests$Work.cron(HungRunsTests.java:");
 	}
 
@@ -118,16 +118,16 @@ class HungRunsTests {
 
 	@Test
 	@Tag("full")
-	void publisherIsReportedWithoutAThread() {
+	void publisherIsReportedWithoutAStack() {
 		start();
 		fire("reactive");
 		pass(60);
-		assertThat(warnings()).singleElement().asString().contains("'reactive'").doesNotContain("thread", "\tat ");
+		assertThat(warnings()).singleElement().asString().contains("'reactive'").doesNotContain("\tat ");
 	}
 
 	@Test
 	@Tag("full")
-	void futureIsReportedWithoutAThreadUnlessItHasCompleted() {
+	void futureIsReportedWithoutAStackUnlessItHasCompleted() {
 		start();
 		fire("future");
 		this.caller.join();
@@ -137,7 +137,7 @@ class HungRunsTests {
 		fire("future");
 		this.caller.join();
 		pass(60);
-		assertThat(warnings()).singleElement().asString().contains("Job 'export::").doesNotContain("thread", "\tat ");
+		assertThat(warnings()).singleElement().asString().contains("Job 'export::").doesNotContain("\tat ");
 	}
 
 	@ParameterizedTest
@@ -232,7 +232,7 @@ class HungRunsTests {
 	private void call(Runnable call) {
 		int before = this.begun.get();
 		this.work = new CompletableFuture<>();
-		this.caller = CompletableFuture.runAsync(call, (task) -> new Thread(task, "caller").start());
+		this.caller = CompletableFuture.runAsync(call, (task) -> new Thread(task).start());
 		patiently().until(() -> this.begun.get() > before);
 	}
 
