@@ -71,7 +71,7 @@ final class AttemptHistory {
 	 * Note that the due time of a key was claimed, or that its lock was busy.
 	 */
 	synchronized void see(Seen now) {
-		String key = now.store().key();
+		String key = now.requests().key();
 		if (this.seen.size() < LIMIT || this.seen.containsKey(key)) {
 			this.seen.merge(key, now, Seen::and);
 		}
@@ -113,7 +113,8 @@ final class AttemptHistory {
 	 * wait for the replies.
 	 */
 	boolean areSeenRecordsStored() {
-		return latestFirst(this.seen).stream().allMatch((other) -> other.isIn(JobRegistry.await(other.store().peek())));
+		return latestFirst(this.seen).stream()
+			.allMatch((other) -> other.isIn(JobRegistry.await(other.requests().peek())));
 	}
 
 	private synchronized <T> List<T> latestFirst(Map<String, T> entries) {
@@ -158,22 +159,23 @@ final class AttemptHistory {
 	/**
 	 * A key that was left to another run.
 	 *
-	 * @param store the store of the key
+	 * @param requests reaches the record of the key
 	 * @param round the first round that has seen it
 	 * @param version the version of its record, or 0 if that is unknown
 	 * @param owner the owner ID in that record
 	 * @param claimed whether the due time was claimed; otherwise the lock was busy
 	 */
-	record Seen(JobRequests store, int round, long version, String owner, boolean claimed) {
+	record Seen(JobRequests requests, int round, long version, String owner, boolean claimed) {
 
 		private Seen and(Seen other) {
 			Seen later = (other.version > this.version) ? other : this;
-			return new Seen(this.store, Math.min(this.round, other.round), later.version, later.owner,
+			return new Seen(this.requests, Math.min(this.round, other.round), later.version, later.owner,
 					this.claimed || other.claimed);
 		}
 
 		/**
-		 * Any version of the same run will do, as it has the claim.
+		 * Return whether the store still has what was seen. An earlier version of the
+		 * same run's record will do, as it already has the claim.
 		 */
 		private boolean isIn(Snapshot snapshot) {
 			return snapshot.version() >= this.version || (snapshot.version() > 0

@@ -66,7 +66,8 @@ final class ClockChanges {
 	}
 
 	/**
-	 * Return null if the trigger uses the zone of its scheduler. Spring has no accessor.
+	 * Return the zone of a trigger, or null if it uses that of its scheduler. Spring has
+	 * no accessor for it.
 	 */
 	private static @Nullable ZoneId zoneOf(CronTrigger trigger) throws ReflectiveOperationException {
 		Field field = CronTrigger.class.getDeclaredField("zoneId");
@@ -76,7 +77,8 @@ final class ClockChanges {
 
 	/**
 	 * Return the first time of a schedule that a zone skips or repeats, or null if there
-	 * is none within a year. A schedule that fires every hour keeps its pace.
+	 * is none within a year. A schedule that fires every hour does not count, as its runs
+	 * stay an hour apart.
 	 */
 	static @Nullable LocalDateTime firstAffectedTime(CronExpression cron, ZoneRules zone, Instant now) {
 		ZoneOffsetTransition change = zone.nextTransition(now);

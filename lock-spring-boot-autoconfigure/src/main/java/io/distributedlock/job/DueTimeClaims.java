@@ -29,7 +29,7 @@ import org.springframework.util.StringUtils;
 record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 
 	/**
-	 * A clock that is ahead by more milliseconds is wrong, not just inexact.
+	 * A clock that is ahead by more than these milliseconds counts as wrong.
 	 */
 	private static final long FAR = Duration.ofMinutes(1).toMillis();
 
@@ -78,8 +78,9 @@ record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 	}
 
 	/**
-	 * Neither the due time nor the interval is known. The instance that ran last goes on
-	 * at the pace of its scheduler, and the others take over when its hold has ended.
+	 * Claim a run for a task whose due time and interval are unknown. The instance that
+	 * ran last goes on at the pace of its scheduler, and the others take over when its
+	 * hold has ended.
 	 */
 	private boolean claimRepeated(Firing firing) {
 		if (this.record.number(REPEATER).orElse(-1) != firing.task().id() && !isHoldOver()) {
@@ -90,7 +91,8 @@ record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 	}
 
 	private boolean claimCron(long due, long localTime) {
-		// Later claims come from a wrong clock, and must not block the runs until then
+		// Claims beyond this horizon are dropped. They come from a wrong clock, and must
+		// not block the runs until then
 		long horizon = Math.max(this.now, Math.max(due, localTime)) + FAR;
 		NavigableSet<Long> claimed = this.record.numbers(CRON)
 			.filter((time) -> time <= horizon)
@@ -111,11 +113,16 @@ record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 	/**
 	 * Return whether a wrong clock would jump over due times while an instance with a
 	 * better clock still runs the job. Both would then run it in every period.
+	 * @param skew by how much the clock of this instance is ahead of the store
+	 * @param latest the latest claimed due time
 	 */
 	private boolean leapsAhead(long due, long skew, long latest) {
 		long theirs = this.record.number(SKEW).orElse(0);
 		long next = this.job.nextCron(latest).orElse(due);
-		return skew > Math.max(theirs, 0) + FAR && next < due && this.now + theirs < next + FAR;
+		boolean ownClockIsFarAhead = skew > Math.max(theirs, 0) + FAR;
+		boolean skipsDueTime = next < due;
+		boolean lastClaimantMayStillRunIt = this.now + theirs < next + FAR;
+		return ownClockIsFarAhead && skipsDueTime && lastClaimantMayStillRunIt;
 	}
 
 	/**
@@ -131,8 +138,11 @@ record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 			if (periods < 1) {
 				return false;
 			}
-			// After a pause or a restart, the periods count anew, as on one instance
-			if (periods == 1 && firing.due() >= period) {
+			// The due time of a fixed rate counts from when its task was scheduled
+			boolean justStarted = firing.due() < period;
+			// The periods follow each other without a gap. After a missed period or a
+			// start they count anew, as they would on a single instance
+			if (periods == 1 && !justStarted) {
 				due = last.getAsLong() + period;
 			}
 		}
@@ -142,15 +152,17 @@ record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 	}
 
 	/**
-	 * A due time by the clock of the store is only as exact as a round trip.
+	 * Return by how many milliseconds a firing may be early and still claim the next
+	 * period. A due time by the clock of the store is only as exact as a round trip.
 	 */
 	static long tolerance(long period) {
 		return Math.min(period / 10, 1000);
 	}
 
 	/**
-	 * The record has the end of the last run. A run that dies leaves none, and starts no
-	 * delay.
+	 * A firing with a fixed delay may run if the delay has passed since the end of the
+	 * last run. The claim removes that end from the record, so no delay follows a run
+	 * that dies.
 	 */
 	private boolean claimDelay(Firing firing) {
 		if (timeOfOtherTask(firing).stream().anyMatch((end) -> this.now < end + firing.task().interval())) {
@@ -206,7 +218,8 @@ record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 	}
 
 	private String slot(Task task) {
-		// Several beans of one class register the same schedules again
+		// The index wraps around, because each further bean of a class registers the same
+		// schedules again
 		return slot(task.kind(), task.index() % Math.max(this.job.intervals(task.kind()).size(), 1));
 	}
 

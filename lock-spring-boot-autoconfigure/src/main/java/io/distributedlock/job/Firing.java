@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * it, including the attempts of a {@code @Retryable}.
  *
  * @since 0.1.0
+ * @see PlannedTask
  * @hidden
  */
 @InternalApi
@@ -41,9 +42,10 @@ public final class Firing {
 
 	/**
 	 * Create a firing.
-	 * @param due the due time by the clock; for a fixed delay, by the monotonic clock
-	 * @param clock milliseconds: monotonic for a fixed rate, otherwise the scheduler's
-	 * time of day
+	 * @param due the due time in milliseconds: since 1970 for a trigger, and since the
+	 * task was scheduled for a fixed rate or delay
+	 * @param clock gives the milliseconds since the task was scheduled for a fixed rate,
+	 * and the time of day otherwise
 	 * @param dueTime the due time as a time of day, or null if there is none
 	 * @param source the task that has fired, or null if it is unknown
 	 */
@@ -193,28 +195,52 @@ public final class Firing {
 		return (kind() == Kind.RATE) ? Math.max(this.clock.getAsLong() - this.due, 0) : 0;
 	}
 
+	/**
+	 * What has caused a call. The first three kinds have a due time. The last three have
+	 * none that is known, and {@link UnknownSchedules} decides how they count.
+	 */
 	enum Kind {
 
-		CRON, RATE, DELAY, BY_HAND,
+		/**
+		 * A task with a cron expression or another trigger has fired.
+		 */
+		CRON,
 
 		/**
-		 * The body of a job is running.
+		 * A task with a fixed rate has fired.
+		 */
+		RATE,
+
+		/**
+		 * A task with a fixed delay has fired.
+		 */
+		DELAY,
+
+		/**
+		 * No repeating task has made the call, so it runs whenever the lock is free.
+		 */
+		BY_HAND,
+
+		/**
+		 * This is no cause of a call. It marks the thread or subscription on which the
+		 * body of a job runs, so that {@link DueTime} works there. A job that the body
+		 * calls is called {@link #BY_HAND}.
 		 */
 		INSIDE,
 
 		/**
-		 * A {@code @Scheduled} method has fired, but its due time is unknown.
+		 * A {@code @Scheduled} method has certainly fired, but its due time is unknown.
 		 */
 		UNKNOWN,
 
 		/**
-		 * A repeating task has fired that was not added to the registrar.
+		 * A repeating task has certainly fired, but it was not added to the registrar.
 		 */
 		REPEATED,
 
 		/**
-		 * The thread belongs to a scheduler or an executor, so the call may be either
-		 * scheduled or by hand.
+		 * It is not even known whether a task has fired: the thread belongs to a
+		 * scheduler or an executor, which may also run calls by hand.
 		 */
 		UNCERTAIN
 
@@ -226,10 +252,13 @@ public final class Firing {
 	enum Route {
 
 		/**
-		 * There is none: the task is the method of the job, or a reference to it.
+		 * There is no such code: the task is the method of the job, or a reference to it.
 		 */
 		DIRECT,
 
+		/**
+		 * There may be other code, which a {@link Retry} would repeat.
+		 */
 		OTHER
 
 	}

@@ -175,6 +175,7 @@ final class FiringScheduler implements TaskScheduler {
 	}
 
 	/**
+	 * Create a schedule, and number it among those of its method. Counting works because
 	 * Spring registers the schedules of a method one after the other, and names each task
 	 * after the method.
 	 */

@@ -87,7 +87,7 @@ public final class JobDefinition {
 	}
 
 	private static Set<Scheduled> annotations(Method method) {
-		// Spring ignores inherited schedules if the method has its own
+		// As in Spring, inherited schedules count only if the method has none of its own
 		Set<Scheduled> own = AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class);
 		return own.isEmpty() ? AnnotatedElementUtils.findMergedRepeatableAnnotations(method, Scheduled.class) : own;
 	}
@@ -137,7 +137,8 @@ public final class JobDefinition {
 	}
 
 	/**
-	 * Return false if the job is scheduled in code, or not at all.
+	 * Return whether an annotation schedules the job. If none does, a task of the
+	 * application may call it.
 	 */
 	boolean hasSchedule() {
 		return this.oneTime || !this.crons.isEmpty() || !this.rates.isEmpty() || !this.delays.isEmpty();

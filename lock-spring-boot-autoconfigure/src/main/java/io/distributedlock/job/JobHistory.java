@@ -18,8 +18,8 @@ import io.distributedlock.store.JobRecordStore.Snapshot;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A job that is registered in {@link JobRegistry}, with a {@link KeyHistory} for each of
- * its keys. It reads the state of those keys for the endpoint and the gauges.
+ * What this instance knows of a job's runs, as one {@link KeyHistory} for each of its
+ * keys. It reads the state of those keys for the endpoint and the gauges.
  */
 final class JobHistory {
 
@@ -61,11 +61,11 @@ final class JobHistory {
 		return this.index;
 	}
 
-	synchronized KeyHistory history(String key) {
+	synchronized KeyHistory ofKey(String key) {
 		KeyHistory history = this.keys.get(key);
 		if (history == null) {
 			if (this.keys.size() >= MAX_KEYS) {
-				// A failure must stay visible among any number of healthy keys
+				// Forget a healthy key first, so that a failing one stays visible
 				Collection<KeyHistory> all = this.keys.values();
 				this.keys.remove(all.stream()
 					.filter((each) -> !each.isFailing())
@@ -85,12 +85,12 @@ final class JobHistory {
 
 	/**
 	 * Begin to read the state of the keys that this or another instance has run.
-	 * @param stores gives the store for a key
+	 * @param requests gives the requests for a key
 	 * @param tasks the tasks of this instance
-	 * @return waits for the replies, and gives the reports ordered by key. The threads of
-	 * the store must not make them, because that asks the scheduler
+	 * @return waits for the replies, and gives the reports ordered by key. Do not call it
+	 * on a thread of the store, because it asks the scheduler, which can block
 	 */
-	Supplier<List<Report>> read(Function<String, JobRequests> stores, TaskRegistry tasks) {
+	Supplier<List<Report>> read(Function<String, JobRequests> requests, TaskRegistry tasks) {
 		Map<String, KeyHistory> own = histories().stream()
 			.collect(Collectors.toMap(KeyHistory::key, Function.identity()));
 		CompletableFuture<Set<String>> listed = (this.index != null) ? this.index.read()
@@ -100,7 +100,7 @@ final class JobHistory {
 			Stream.concat(own.keySet().stream(), others.stream())
 				.distinct()
 				.limit(MAX_KEYS)
-				.forEach((key) -> byKey.put(key, stores.apply(key).peek()));
+				.forEach((key) -> byKey.put(key, requests.apply(key).peek()));
 			return byKey;
 		});
 		return () -> {

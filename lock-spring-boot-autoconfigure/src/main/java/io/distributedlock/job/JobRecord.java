@@ -114,8 +114,9 @@ final class JobRecord {
 	}
 
 	/**
-	 * Return whether a run has failed or died, and none has succeeded since. Earlier
-	 * versions neither write nor remove {@link #FAILURE}, so the times are compared.
+	 * Return whether a run has failed or died, and none has succeeded since. During a
+	 * run, {@link #FAILURE} counts only if {@link #SUCCESS} is not later, because earlier
+	 * versions do not remove it when they succeed.
 	 */
 	boolean isFailing(@Nullable String holder) {
 		if (has(END)) {

@@ -123,7 +123,8 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 		TaskScheduler proxy = observer.withClassOfScheduler();
 		registrar.setTaskScheduler((proxy != null) ? proxy : observer);
 		if (proxy == null && !(scheduler instanceof TaskSchedulerRouter)) {
-			// The application has set this scheduler, and may cast it to its class
+			// Put the application's own scheduler back after the start, because the
+			// application may cast it to its class
 			this.restoreScheduler = () -> {
 				if (observer.equals(registrar.getScheduler())) {
 					registrar.setTaskScheduler(scheduler);
@@ -150,19 +151,19 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 	 * @param keyed whether each call has its own key
 	 */
 	public void add(JobDefinition job, Class<?> beanClass, LockSpec spec, boolean keyed) {
-		// A record belongs to one exclusive lock
-		JobHistory known = (spec.permits() == 1) ? register(keyed ? spec.name() : spec.key(), job, keyed) : null;
+		// Only a job with an exclusive lock has a record, and so a history to report
+		JobHistory history = (spec.permits() == 1) ? register(keyed ? spec.name() : spec.key(), job, keyed) : null;
 		this.tasks.add(job, beanClass, (task) -> {
 			this.clockChanges.check(task, spec.name());
-			if (known != null && !keyed) {
-				known.history(spec.key()).addOwn(task);
+			if (history != null && !keyed) {
+				history.ofKey(spec.key()).addOwn(task);
 			}
 		});
 	}
 
 	private JobHistory register(String name, JobDefinition job, boolean keyed) {
 		JobHistory added = new JobHistory(name, job,
-				keyed ? new KeyIndex(() -> Objects.requireNonNull(store(KeyIndex.keyOf(name)))) : null);
+				keyed ? new KeyIndex(() -> Objects.requireNonNull(requests(KeyIndex.keyOf(name)))) : null);
 		JobHistory first = this.byName.putIfAbsent(name, added);
 		if (first == null) {
 			this.nameListeners.forEach((listener) -> listener.accept(name));
@@ -209,12 +210,12 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 		if (task != null) {
 			this.clockChanges.check(task, spec.name());
 		}
-		JobRequests store = (single && spec.permits() == 1) ? store(spec.key()) : null;
-		if (store == null) {
+		JobRequests requests = (single && spec.permits() == 1) ? requests(spec.key()) : null;
+		if (requests == null) {
 			firing.attempts().markIncomplete();
 			return null;
 		}
-		JobRun run = new JobRun(this, store, job, spec, this.unknownSchedules.resolve(firing, job, spec),
+		JobRun run = new JobRun(this, requests, job, spec, this.unknownSchedules.resolve(firing, job, spec),
 				onStoreFailure);
 		if (task != null) {
 			this.unfinished.called(task, run);
@@ -310,8 +311,8 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 	private <T> List<T> read(BiFunction<JobHistory, List<Report>, T> view) {
 		List<Supplier<T>> replies = new ArrayList<>();
 		this.byName.forEach((name, job) -> {
-			if (store(name) != null) {
-				Supplier<List<Report>> reports = job.read((key) -> Objects.requireNonNull(store(key)), this.tasks);
+			if (requests(name) != null) {
+				Supplier<List<Report>> reports = job.read((key) -> Objects.requireNonNull(requests(key)), this.tasks);
 				replies.add(() -> view.apply(job, reports.get()));
 			}
 		});
@@ -359,15 +360,15 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 		}
 	}
 
-	private @Nullable JobRequests store(String key) {
-		// A mocked template has no store
+	private @Nullable JobRequests requests(String key) {
+		// The store is null if a test has mocked the template
 		LockStore locks = (this.operations.get() instanceof LockTemplate template) ? template.store() : null;
 		JobRecordStore records = (locks != null) ? locks.jobRecords() : null;
 		return (locks != null && records != null)
 				? new JobRequests(locks, records, key, this.timeout.get(), template()::isRunning) : null;
 	}
 
-	@Nullable JobHistory known(LockSpec spec) {
+	@Nullable JobHistory history(LockSpec spec) {
 		JobHistory constant = this.byName.get(spec.key());
 		return (constant != null) ? constant : this.byName.get(spec.name());
 	}

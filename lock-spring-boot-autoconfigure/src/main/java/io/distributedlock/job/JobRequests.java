@@ -37,12 +37,15 @@ record JobRequests(LockStore locks, JobRecordStore records, String key, Duration
 	private static final Executor AFTER_PAUSE = LockTimer.SHARED.after(TimeUnit.MILLISECONDS.toNanos(50));
 
 	/**
-	 * Read without the lock, once.
+	 * Read the record with a single request, which is not repeated if it fails.
 	 */
 	CompletableFuture<Snapshot> peek() {
 		return request(() -> this.records.read(this.key), System.nanoTime());
 	}
 
+	/**
+	 * Read the record for a run that holds the lock, and repeat the request if necessary.
+	 */
 	CompletableFuture<Snapshot> read() {
 		return request(() -> this.records.read(this.key));
 	}
@@ -77,8 +80,9 @@ record JobRequests(LockStore locks, JobRecordStore records, String key, Duration
 	}
 
 	/**
-	 * Repeat a request during a reconnection or the move of a slot: the other instances
-	 * have already skipped the run.
+	 * Send a request, and repeat it during a reconnection or the move of a slot. The
+	 * holder of the lock should not give up easily, because the other instances have
+	 * already skipped the run.
 	 */
 	private <T> CompletableFuture<T> request(Supplier<CompletionStage<T>> request) {
 		return request(request, System.nanoTime() + this.timeout.toNanos() * 3 / 2);

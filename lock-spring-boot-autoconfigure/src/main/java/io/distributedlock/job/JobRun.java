@@ -44,6 +44,8 @@ import org.jspecify.annotations.Nullable;
  * record marks such a lock as idle, and the next run removes it.
  *
  * @since 0.1.0
+ * @see DueTimeClaims
+ * @see Retry
  * @hidden
  */
 @InternalApi
@@ -62,7 +64,7 @@ public final class JobRun {
 
 	private final JobRegistry jobs;
 
-	private final JobRequests store;
+	private final JobRequests requests;
 
 	private final JobDefinition job;
 
@@ -70,7 +72,7 @@ public final class JobRun {
 
 	private final Firing firing;
 
-	private final @Nullable JobHistory known;
+	private final @Nullable JobHistory jobHistory;
 
 	private final KeyHistory history;
 
@@ -78,6 +80,9 @@ public final class JobRun {
 
 	private volatile @Nullable Begun begun;
 
+	/**
+	 * Whether the call was skipped because another run has its due time.
+	 */
 	private volatile boolean notDue;
 
 	/**
@@ -87,23 +92,24 @@ public final class JobRun {
 
 	private volatile boolean keepsIdleLock;
 
-	JobRun(JobRegistry jobs, JobRequests store, JobDefinition job, LockSpec spec, Firing firing,
+	JobRun(JobRegistry jobs, JobRequests requests, JobDefinition job, LockSpec spec, Firing firing,
 			OnStoreFailure onStoreFailure) {
 		this.jobs = jobs;
-		this.store = store;
+		this.requests = requests;
 		this.job = job;
-		// A fair lease is not passed on, so each run has its own owner ID
+		// The lock is fair so that each run has its own owner ID: only a lease that is
+		// not fair is passed on between the threads of an instance
 		this.spec = (needsPlainHold(job, spec) ? job.withHold(spec, firing) : spec).withFair(true);
 		this.firing = firing;
 		this.onStoreFailure = onStoreFailure;
-		this.known = jobs.known(spec);
-		this.history = (this.known != null) ? this.known.history(spec.key()) : new KeyHistory(spec.key(), job);
+		this.jobHistory = jobs.history(spec);
+		this.history = (this.jobHistory != null) ? this.jobHistory.ofKey(spec.key()) : new KeyHistory(spec.key(), job);
 	}
 
 	/**
-	 * Earlier versions keep no record for a key with a former spelling, and skip only
-	 * while the lock is busy. No other instance could remove an idle lock from the former
-	 * key.
+	 * Return whether the lock needs a {@code minHold} in place of an idle lock. Earlier
+	 * versions keep no record for a key with a former spelling, and skip only while the
+	 * lock is busy. No other instance could remove an idle lock from the former key.
 	 */
 	private static boolean needsPlainHold(JobDefinition job, LockSpec spec) {
 		return job.isAnnotated() && !spec.formerKeys().isEmpty();
@@ -122,7 +128,7 @@ public final class JobRun {
 	}
 
 	boolean isKeyed() {
-		return this.known != null && this.known.index() != null;
+		return this.jobHistory != null && this.jobHistory.index() != null;
 	}
 
 	Firing firing() {
@@ -143,8 +149,9 @@ public final class JobRun {
 	}
 
 	/**
-	 * Skip a firing that is not due, and remove an idle lock. If such a firing took the
-	 * lock just to read the record, a due one could find it busy.
+	 * Skip a firing that is not due, and remove an idle lock. This reads the record
+	 * without the lock, because a firing that is not due must not make the lock busy for
+	 * one that is.
 	 * @return a future that fails with a {@link LockNotAcquiredException} if the firing
 	 * is not due
 	 */
@@ -153,8 +160,9 @@ public final class JobRun {
 			this.notDue = true;
 			return CompletableFuture.failedFuture(new LockNotAcquiredException(key(), Duration.ZERO, null));
 		}
-		// If the store fails, the acquisition waits for it or reports it
-		return this.store.peek()
+		// A failure of this read is ignored, as the acquisition waits for the store or
+		// reports it
+		return this.requests.peek()
 			.thenApply(Optional::of)
 			.exceptionally((unavailable) -> Optional.empty())
 			.thenCompose((snapshot) -> snapshot.isPresent() ? prepare(snapshot.get()) : NOTHING_TO_DO);
@@ -170,14 +178,14 @@ public final class JobRun {
 		Attempt last = earlierAttempt();
 		boolean idle = record.has(JobRecord.IDLE)
 				|| (last != null && last.failure != null && last.kept && owner.equals(last.owner));
-		return idle ? this.store.release(owner) : NOTHING_TO_DO;
+		return idle ? this.requests.release(owner) : NOTHING_TO_DO;
 	}
 
 	private void claimOrSkip(JobRecord record, Snapshot snapshot) {
 		this.found = snapshot;
 		if (!claims(record, snapshot.time())) {
 			this.notDue = true;
-			see(snapshot, true);
+			noteLeftToOthers(snapshot, Chance.CLAIMED);
 			this.history.claimed(this.firing, snapshot.time());
 			throw new LockNotAcquiredException(this.spec.key(), Duration.ZERO,
 					LockTemplate.describe(record.text(JobRecord.OWNER), null));
@@ -198,11 +206,17 @@ public final class JobRun {
 		return (last != null && last.round == this.firing.round()) ? last : null;
 	}
 
-	private void see(@Nullable Snapshot snapshot, boolean claimed) {
+	/**
+	 * Remember that another run has this key, so that a {@link Retry} of the firing
+	 * leaves it out.
+	 * @param snapshot the record that has shown this, or null if it could not be read
+	 * @param found {@link Chance#CLAIMED} or {@link Chance#BUSY}
+	 */
+	private void noteLeftToOthers(@Nullable Snapshot snapshot, Chance found) {
 		Snapshot known = (snapshot != null) ? snapshot : new Snapshot(0, "", null, 0);
 		this.firing.attempts()
-			.see(new Seen(this.store, this.firing.round(), known.version(),
-					new JobRecord(known.text()).text(JobRecord.OWNER), claimed));
+			.see(new Seen(this.requests, this.firing.round(), known.version(),
+					new JobRecord(known.text()).text(JobRecord.OWNER), found == Chance.CLAIMED));
 	}
 
 	/**
@@ -219,11 +233,11 @@ public final class JobRun {
 	 * @return a future that never fails
 	 */
 	CompletableFuture<Chance> chance() {
-		return this.store.peek().thenApply((snapshot) -> {
+		return this.requests.peek().thenApply((snapshot) -> {
 			Chance chance = claims(new JobRecord(snapshot.text()), snapshot.time()) ? chanceOfLock(snapshot)
 					: Chance.CLAIMED;
 			if (chance == Chance.CLAIMED || chance == Chance.BUSY) {
-				see(snapshot, chance == Chance.CLAIMED);
+				noteLeftToOthers(snapshot, chance);
 			}
 			return chance;
 		}).exceptionally((unavailable) -> Chance.STORE_FAILS);
@@ -259,7 +273,7 @@ public final class JobRun {
 		if (owner == null) {
 			return CompletableFuture.failedFuture(lost());
 		}
-		return this.store.read().thenCompose((snapshot) -> {
+		return this.requests.read().thenCompose((snapshot) -> {
 			JobRecord record = new JobRecord(snapshot.text());
 			claimOrSkip(record, snapshot);
 			if (record.isFailing(null) && !hasUnusedClaim(record)) {
@@ -277,7 +291,8 @@ public final class JobRun {
 			if (task != null && !this.job.hasSchedule()) {
 				record.set(JobRecord.CALLER, task.code().name());
 			}
-			// The fencing token outranks a write that reached only a minority of nodes
+			// The version starts above the fencing token, so that on Redlock it outranks
+			// an earlier write that reached only a minority and that the read has missed
 			Claim claimed = new Claim(lease, record, Math.max(snapshot.version(), lease.fencingToken()) + 1,
 					new AtomicLong(), snapshot.time(), this.jobs.nanoTime());
 			RecordCopy copy = nextVersion(claimed);
@@ -296,9 +311,9 @@ public final class JobRun {
 	}
 
 	private void listKey(Claim claimed) {
-		KeyIndex index = (this.known != null) ? this.known.index() : null;
-		if (this.known != null && index != null) {
-			index.update(this.known, this.job.limit(WRITE_LOCK_TTL, this.spec), recordTtl(claimed));
+		KeyIndex index = (this.jobHistory != null) ? this.jobHistory.index() : null;
+		if (this.jobHistory != null && index != null) {
+			index.update(this.jobHistory, this.job.limit(WRITE_LOCK_TTL, this.spec), recordTtl(claimed));
 		}
 	}
 
@@ -338,7 +353,7 @@ public final class JobRun {
 			this.history.foundBusy(this.firing, leftToOthers || isOwnLockBusy(reason));
 		}
 		if (leftToOthers) {
-			see(this.found, false);
+			noteLeftToOthers(this.found, Chance.BUSY);
 		}
 		if (this.onStoreFailure == OnStoreFailure.THROW && (storeFailed || reason instanceof LockLostException
 				|| (busy && !leftToOthers && this.firing.round() > 0))) {
@@ -392,12 +407,14 @@ public final class JobRun {
 		}
 		this.history.ended(now, thrown != null);
 		new DueTimeClaims(this.job, record, now).ended(this.firing);
-		// A hold that the application has chosen replaces ours, and binds all callers
-		this.keepsIdleLock = this.store.isShared() && this.spec.minHold() == null && this.spec.formerKeys().isEmpty()
+		// There is no idle lock if the application keeps the lock itself, as with
+		// minHold. That hold applies to all callers, so the next run must not remove it
+		this.keepsIdleLock = this.requests.isShared() && this.spec.minHold() == null && this.spec.formerKeys().isEmpty()
 				&& !this.jobs.template().isToBeKept(claimed.lease());
 		Duration hold = restOfHold(claimed);
 		if (!hold.isZero()) {
-			// No longer than the lease, until the record says that the lock is idle
+			// Keep the lock only for the rest of the lease for now. Nobody can remove it
+			// before markIdle has written the record, and that write may fail
 			claimed.lease().keepFor(Collections.min(List.of(hold, claimed.lease().remainingValidity())));
 		}
 		RecordCopy copy = nextVersion(claimed);
@@ -424,7 +441,7 @@ public final class JobRun {
 		if (run == null) {
 			return NOTHING_TO_DO;
 		}
-		// A second release only tells the outcome of the first
+		// The lease is already released, so this only asks for the outcome
 		return run.claim()
 			.lease()
 			.releaseAsync()
@@ -445,7 +462,7 @@ public final class JobRun {
 		}
 		claimed.record().set(JobRecord.IDLE, 1);
 		return nextVersion(claimed).write()
-			.thenCompose((held) -> held ? this.store.keep(attempt.owner, hold) : NOTHING_TO_DO);
+			.thenCompose((held) -> held ? this.requests.keep(attempt.owner, hold) : NOTHING_TO_DO);
 	}
 
 	private Duration restOfHold(Claim claimed) {
@@ -458,11 +475,15 @@ public final class JobRun {
 		JobRecord record = claimed.record();
 		new DueTimeClaims(this.job, record, now(claimed)).nextCron()
 			.ifPresent((next) -> record.set(JobRecord.NEXT, next));
-		return new RecordCopy(this.store, record.text(JobRecord.OWNER), claimed.version(),
+		return new RecordCopy(this.requests, record.text(JobRecord.OWNER), claimed.version(),
 				claimed.version() + claimed.writes().getAndIncrement(), record.toString(), recordTtl(claimed),
 				this.job.limit(WRITE_LOCK_TTL, this.spec));
 	}
 
+	/**
+	 * Return for how long to keep the record: for a week, and twice the time until the
+	 * farthest of the next runs.
+	 */
 	private Duration recordTtl(Claim claimed) {
 		long now = now(claimed);
 		DueTimeClaims dueTimes = new DueTimeClaims(this.job, claimed.record(), now);
@@ -478,6 +499,16 @@ public final class JobRun {
 		return claimed.start() + (this.jobs.nanoTime() - claimed.startNanos()) / 1_000_000;
 	}
 
+	/**
+	 * What a run has claimed.
+	 *
+	 * @param lease the lease of the job's lock
+	 * @param record the record, which the run changes and writes again
+	 * @param version the version of the first write
+	 * @param writes counts the writes, each of which has the next version
+	 * @param start the time of the claim by the clock of the store
+	 * @param startNanos the same time by the monotonic clock
+	 */
 	private record Claim(LockLease lease, JobRecord record, long version, AtomicLong writes, long start,
 			long startNanos) {
 
@@ -492,13 +523,29 @@ public final class JobRun {
 	 */
 	enum Chance {
 
-		OPEN, CLAIMED, BUSY,
+		/**
+		 * The due time is unclaimed, and the lock is free or idle.
+		 */
+		OPEN,
+
+		/**
+		 * Another run has claimed the due time.
+		 */
+		CLAIMED,
+
+		/**
+		 * The due time is unclaimed, but another caller holds the lock.
+		 */
+		BUSY,
 
 		/**
 		 * The lock is busy only because a request of this instance has timed out.
 		 */
 		LEFT_OVER,
 
+		/**
+		 * The record cannot be read.
+		 */
 		STORE_FAILS
 
 	}

@@ -26,6 +26,9 @@ final class KeyHistory {
 
 	private final Map<PlannedTask, Caller> tasks = new ConcurrentHashMap<>();
 
+	/**
+	 * No run is missing up to this time.
+	 */
 	private long settled;
 
 	private long success;
@@ -155,14 +158,16 @@ final class KeyHistory {
 			this.settled = dueTimes.settled(this.settled);
 			this.success = record.number(JobRecord.SUCCESS).orElse(this.success);
 			this.failing = record.isFailing(snapshot.holder()) || (this.failing && !record.has(JobRecord.SUCCESS));
-			// Without a record, a busy lock is the only trace of a run
+			// If the store has lost the record, a due time at which the lock was busy
+			// counts as run
 			boolean lost = !record.has(JobRecord.START) && snapshot.holder() == null;
 			progress = new Progress(dueTimes, Math.max(this.settled, lost ? this.busy : 0), outcome.equals("running"));
 			excused = !progress.running() && this.missed <= progress.settled();
 			failed = this.failing;
 			lastSuccess = this.success;
 		}
-		// After a restart, the task may fail before its first call
+		// If no task has called the job since the start, use the task that the record
+		// names. It may be failing before it reaches the call
 		List<PlannedTask> live = this.tasks.isEmpty() ? all.named(record.text(JobRecord.CALLER))
 				: this.tasks.keySet().stream().filter((task) -> !task.isRetired()).toList();
 		LongStream next = live.isEmpty() ? dueTimes.next(snapshot.time())
@@ -174,9 +179,12 @@ final class KeyHistory {
 	}
 
 	/**
-	 * A task in code need not call the job at each execution, and a loop may not have
-	 * reached this key yet. So unless a call has failed to run or a run is too long, such
-	 * a task owes only the executions that have not begun or have thrown an exception.
+	 * Return the first due time at which a task should have run this key. A task in code
+	 * need not call the job at each execution, and a loop may not have reached this key
+	 * yet. So if such a task is excused, only its executions that have not begun or have
+	 * thrown an exception count as missing.
+	 * @param excused whether no run is in progress, and the last call has run or was
+	 * rightly skipped
 	 */
 	private OptionalLong firstMissing(PlannedTask task, Progress progress, boolean excused) {
 		OptionalLong missing = task.firstMissing(progress);

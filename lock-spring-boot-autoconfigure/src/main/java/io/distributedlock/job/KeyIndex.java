@@ -46,12 +46,12 @@ final class KeyIndex {
 
 	private static final int TRIES = 3;
 
-	private final Supplier<JobRequests> store;
+	private final Supplier<JobRequests> requests;
 
 	private final AtomicBoolean planned = new AtomicBoolean();
 
-	KeyIndex(Supplier<JobRequests> store) {
-		this.store = store;
+	KeyIndex(Supplier<JobRequests> requests) {
+		this.requests = requests;
 	}
 
 	/**
@@ -62,7 +62,7 @@ final class KeyIndex {
 	}
 
 	CompletableFuture<Set<String>> read() {
-		return this.store.get()
+		return this.requests.get()
 			.peek()
 			.thenApply((snapshot) -> keys(new JobRecord(snapshot.text()))
 				.map((key) -> URLDecoder.decode(key, StandardCharsets.UTF_8))
@@ -79,8 +79,8 @@ final class KeyIndex {
 	 * @param ttl for how long to keep it
 	 */
 	void update(JobHistory job, Duration lockTtl, Duration ttl) {
-		// No other instance can read the records in the memory of this one
-		if (this.store.get().isShared()) {
+		// A store in memory needs no list, as no other instance could read it
+		if (this.requests.get().isShared()) {
 			plan(job, lockTtl, ttl, TRIES);
 		}
 	}
@@ -109,7 +109,7 @@ final class KeyIndex {
 			.map((history) -> URLEncoder.encode(history.key(), StandardCharsets.UTF_8))
 			.filter(ENCODED_KEY.asMatchPredicate())
 			.toList();
-		JobRequests list = this.store.get();
+		JobRequests list = this.requests.get();
 		String owner = UUID.randomUUID().toString();
 		return list.peek().thenCompose((before) -> {
 			if (isUpToDate(before, own)) {

@@ -53,7 +53,7 @@ final class LateEnds {
 
 	@SuppressWarnings("FutureReturnValueIgnored")
 	private void writeLater(RecordCopy end, long deadline) {
-		if (this.nanoTime.getAsLong() - deadline >= 0 || !end.store().running().getAsBoolean()) {
+		if (this.nanoTime.getAsLong() - deadline >= 0 || !end.requests().running().getAsBoolean()) {
 			giveUp(end);
 			return;
 		}
@@ -84,7 +84,7 @@ final class LateEnds {
 			String reason = this.unwritten.get(end);
 			if (reason != null) {
 				logger.warn("The end of job '%s' was not recorded, so the run may show as died: %s"
-					.formatted(LockException.printable(end.store().key()), reason));
+					.formatted(LockException.printable(end.requests().key()), reason));
 				this.unwritten.remove(end);
 			}
 		}

@@ -81,7 +81,7 @@ final class PeriodicTask extends PlannedTask {
 	}
 
 	/**
-	 * Instances keep their own timers. So a run is missing only when the timer of this
+	 * Each instance has its own timer. So a run is missing only when the timer of this
 	 * instance has fired after the interval was over.
 	 */
 	@Override

@@ -74,7 +74,8 @@ class PlannedTask {
 	}
 
 	/**
-	 * Return the task for the scheduler if each execution must bind its firing.
+	 * Return a replacement for the task that binds the firing of each execution to its
+	 * thread.
 	 */
 	final Runnable wrapped() {
 		return this.code.replacedBy(() -> {
@@ -142,8 +143,8 @@ class PlannedTask {
 	}
 
 	/**
-	 * Return whether the application has ended the task. If an exception has ended it,
-	 * its runs are missing.
+	 * Return whether the application has ended the task on purpose. A task that an
+	 * exception has ended is not retired, so its runs count as missing.
 	 */
 	boolean isRetired() {
 		return isCancelled();
@@ -206,7 +207,8 @@ class PlannedTask {
 	final OptionalLong firstOwed(long now) {
 		OptionalLong pending = firstPending(now);
 		Status status = this.code.status();
-		// A slow failure must not end the alert for as long as each execution lasts
+		// Keep the last outcome while an execution is in progress. Otherwise a task that
+		// fails slowly would end its alert with each execution
 		if (status != Status.STARTED) {
 			this.throwing = status == Status.ERROR;
 			if (!this.throwing) {
@@ -227,7 +229,9 @@ class PlannedTask {
 	private record Execution(Firing firing, Thread thread) {
 
 		/**
-		 * Due times that are measured, and not planned, differ a little at each reading.
+		 * Return whether this execution belongs to a due time. Half an interval is
+		 * tolerated, because the due time of a fixed rate or delay is measured anew at
+		 * each call.
 		 */
 		boolean isDueAt(long due) {
 			return Math.abs(due - this.firing.due()) <= this.firing.task().interval() / 2;

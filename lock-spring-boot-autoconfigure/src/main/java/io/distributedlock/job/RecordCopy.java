@@ -11,7 +11,7 @@ import io.distributedlock.store.JobRecordStore.Snapshot;
  * record can be written again if the store has missed the write in an outage, or lost it
  * in a restart.
  *
- * @param store the store of the job
+ * @param requests reaches the lock and the record of the job
  * @param owner the owner ID of the run
  * @param claimVersion the version with which the run has claimed its due time
  * @param version the version of the text
@@ -19,7 +19,7 @@ import io.distributedlock.store.JobRecordStore.Snapshot;
  * @param ttl for how long to keep the record
  * @param lockTtl for how long to lock the job in order to write the record
  */
-record RecordCopy(JobRequests store, String owner, long claimVersion, long version, String text, Duration ttl,
+record RecordCopy(JobRequests requests, String owner, long claimVersion, long version, String text, Duration ttl,
 		Duration lockTtl) {
 
 	/**
@@ -27,7 +27,7 @@ record RecordCopy(JobRequests store, String owner, long claimVersion, long versi
 	 * @return whether the run has held that lock
 	 */
 	CompletableFuture<Boolean> write() {
-		return this.store.write(this.owner, this.version, this.text, this.ttl);
+		return this.requests.write(this.owner, this.version, this.text, this.ttl);
 	}
 
 	/**
@@ -36,25 +36,25 @@ record RecordCopy(JobRequests store, String owner, long claimVersion, long versi
 	 * @return false if the record is missing, and another caller holds the lock
 	 */
 	CompletableFuture<Boolean> restore() {
-		return this.store.peek().thenCompose((snapshot) -> {
+		return this.requests.peek().thenCompose((snapshot) -> {
 			if (isIn(snapshot) || this.owner.equals(snapshot.holder())) {
 				return writeAs(this.owner, snapshot);
 			}
 			String writer = UUID.randomUUID().toString();
-			return this.store.tryLock(writer, this.lockTtl).thenCompose((token) -> {
+			return this.requests.tryLock(writer, this.lockTtl).thenCompose((token) -> {
 				if (token.isEmpty()) {
 					return CompletableFuture.completedFuture(false);
 				}
-				return this.store.peek()
+				return this.requests.peek()
 					.thenCompose((locked) -> writeAs(writer, locked))
-					.thenCompose((written) -> this.store.release(writer).thenApply((released) -> written));
+					.thenCompose((written) -> this.requests.release(writer).thenApply((released) -> written));
 			});
 		});
 	}
 
 	private CompletableFuture<Boolean> writeAs(String holder, Snapshot snapshot) {
 		return isIn(snapshot) ? CompletableFuture.completedFuture(true)
-				: this.store.write(holder, this.version, this.text, this.ttl);
+				: this.requests.write(holder, this.version, this.text, this.ttl);
 	}
 
 	private boolean isIn(Snapshot snapshot) {

@@ -44,8 +44,8 @@ final class Retry {
 	private static final long LONGEST_PAUSE = TimeUnit.SECONDS.toNanos(5);
 
 	/**
-	 * Asking a scheduler waits while a trigger of the application computes. Neither the
-	 * timer nor a thread of the store may do that.
+	 * Runs the checks. They can block on the application's {@code Trigger}, so they must
+	 * not run on the timer or a thread of the store.
 	 */
 	private static final Executor CHECKS = CompletionThreads.create();
 
@@ -63,9 +63,9 @@ final class Retry {
 	private final Map<String, JobRun> open = new LinkedHashMap<>();
 
 	/**
-	 * The keys that were refused since the last execution began, not counting one that
-	 * threw before it ran a job. Only they are a reason for another execution. The other
-	 * open keys are watched for the sake of the warning.
+	 * The open keys that are a reason to execute the task again: those that were refused
+	 * in its last execution. An execution that threw before it ran any job does not count
+	 * as the last. The other open keys are only watched for the warning.
 	 */
 	private final Set<String> refusedKeys = new HashSet<>();
 
@@ -145,7 +145,7 @@ final class Retry {
 
 	@SuppressWarnings("FutureReturnValueIgnored")
 	private void check() {
-		// A scheduler that stops may never execute what it has planned
+		// A planned execution does not count during a stop, as the scheduler may drop it
 		boolean planned = (this.repeating || this.task.isExecuting()) && !isStopped() && !this.task.isCancelled();
 		boolean executing = planned || this.task.code().isStarted();
 		if (!this.repeating) {
@@ -156,7 +156,7 @@ final class Retry {
 			checkLater();
 			return;
 		}
-		// No thread waits for the store until it has replied once
+		// Probe the store without blocking first, because needsRepetition waits for it
 		runs.get(0).chance().thenAcceptAsync((chance) -> {
 			if (chance != Chance.STORE_FAILS && needsRepetition(runs)) {
 				repeat();
@@ -205,7 +205,8 @@ final class Retry {
 			if (chance == Chance.STORE_FAILS) {
 				return false;
 			}
-			// A busy key is not run, but its failure may have ended a loop early
+			// Repeat the task even if this key is busy: its exception may have kept the
+			// task from later keys
 			needed |= (chance == Chance.OPEN || chance == Chance.BUSY) && refused.contains(run.key());
 		}
 		return needed && !this.recordsLost;
@@ -237,13 +238,14 @@ final class Retry {
 			this.refusedKeys.clear();
 		}
 		try {
-			// The scheduler may have been busy meanwhile
+			// Check the reasons to give up again, as the scheduler may have been busy
 			if (!giveUpIfNecessary(false)) {
 				this.task.execute(next);
 			}
 		}
 		catch (RuntimeException ex) {
-			// The same outage may have hit the task's own code, such as its query
+			// If no job has run, the keys still need a repetition: the same outage may
+			// have hit the task's own code, such as its query
 			if (this.attempts.runs() == runs) {
 				synchronized (this) {
 					this.refusedKeys.addAll(refused);

@@ -25,7 +25,7 @@ import org.springframework.scheduling.support.ScheduledMethodRunnable;
  */
 record SchedulerStack(List<StackFrame> frames) {
 
-	// The class of a lambda is hidden
+	// Hidden frames are needed to recognize a task that is a lambda
 	private static final StackWalker WALKER = StackWalker
 		.getInstance(Set.of(Option.RETAIN_CLASS_REFERENCE, Option.SHOW_HIDDEN_FRAMES));
 
@@ -77,11 +77,14 @@ record SchedulerStack(List<StackFrame> frames) {
 		if (entry <= 0) {
 			return Route.OTHER;
 		}
-		// A method reference has only the frame of its hidden class. The body of a lambda
-		// has another one
+		// Skip the hidden class of a lambda. The next frame is then the proxy for a
+		// method
+		// reference, and the body for any other lambda
 		int first = this.frames.get(entry).getDeclaringClass().isHidden() ? entry - 1 : entry;
 		StackFrame called = this.frames.get(first);
-		// If that proxy has reached its target or another proxy, it is not the job's
+		// The route is direct if the task's first call is that of the job's proxy. A
+		// proxy
+		// that has already reached its target or another proxy belongs to other code
 		boolean direct = isOfProxy(called) && this.frames.subList(0, first)
 			.stream()
 			.noneMatch((frame) -> isOfProxy(frame) || frame.getMethodName().equals(called.getMethodName()));

@@ -42,7 +42,8 @@ record TaskCode(Runnable task, Runnable content, @Nullable Task tracker) {
 		Runnable inner = task;
 		Task tracker = null;
 		try {
-			// Spring has no accessor. ShedLock and OpenTelemetry read the same field
+			// Spring has no accessor for the wrapped task. ShedLock and OpenTelemetry
+			// read the same field
 			while (inner.getClass().getName().equals(TRACKING)) {
 				inner = (Runnable) read(inner, "runnable");
 			}

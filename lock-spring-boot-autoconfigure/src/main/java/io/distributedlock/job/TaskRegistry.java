@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 final class TaskRegistry {
 
 	/**
-	 * For the name of each {@code @Scheduled} job method, what to tell of its tasks.
+	 * The listeners for the tasks of {@code @Scheduled} jobs, by the name of the method.
 	 */
 	private final Map<String, Consumer<PlannedTask>> jobMethods = new ConcurrentHashMap<>();
 
@@ -88,19 +88,22 @@ final class TaskRegistry {
 			named.removeIf(PlannedTask::isRetired);
 			named.add(task);
 		}
-		// The name of a reactive task has the class of the proxy, which may be any class
+		// A reactive task is named after the class of its JDK proxy, which does not show
+		// the bean. So wrap it if any job's method has the same simple name
 		if (method != null && code.isReactive() && method.contains("$Proxy")
 				&& this.jobMethods.keySet().stream().anyMatch((name) -> name.endsWith(simpleName(method)))) {
 			return task.wrapped();
 		}
 		Set<PlannedTask> alike = this.untouched.computeIfAbsent(code.entry(), (entry) -> ConcurrentHashMap.newKeySet());
+		// Tasks with the same code can be told apart only on a scheduler with one thread.
 		// Even a task that has ended counts, as its last execution may be in progress
 		boolean distinct = alike.stream().allMatch((other) -> other.isSerial() && task.isSerial());
 		if (this.hasJobsInCode && !(distinct && code.isKnown())) {
 			return task.wrapped();
 		}
 		alike.removeIf((other) -> other.hasEnded() && !other.code().isStarted());
-		// A one-time task in code looks like a call by hand, unless it resembles another
+		// A one-time task in code need not be listed, as its calls count as by hand. List
+		// it only if it could be mistaken for another task with the same code
 		if (task.repeats() || method != null || (task.isSerial() && !alike.isEmpty())) {
 			alike.add(task);
 		}
@@ -141,7 +144,8 @@ final class TaskRegistry {
 			return Firing.withoutDueTime(stack.kind(this::isAnyExecuting));
 		}
 		if (firing.kind() != Kind.BY_HAND && stack.endsWithExecution()) {
-			// Later calls keep this due time, even if the next execution has begun
+			// Bind the firing until the thread ends, so that its later calls keep this
+			// due time even if the next execution has begun
 			firing.enter();
 		}
 		return firing;

@@ -46,7 +46,8 @@ final class TriggeredTask extends PlannedTask {
 	private final LongSupplier nanoTime;
 
 	/**
-	 * The clock that the trigger gets. Spring's router of schedulers reports another one.
+	 * The clock that the scheduler passes to the trigger. {@code getClock()} would not
+	 * do, because Spring's router of schedulers returns another one there.
 	 */
 	private final CompletableFuture<Clock> clock = new CompletableFuture<>();
 
@@ -69,8 +70,8 @@ final class TriggeredTask extends PlannedTask {
 	}
 
 	/**
-	 * Return the trigger for the scheduler. Some schedulers read the cron expression from
-	 * it.
+	 * Return a trigger for the scheduler that notes each due time. A {@code CronTrigger}
+	 * keeps its type, because some schedulers read the expression from it.
 	 */
 	Trigger trigger() {
 		if (!(this.trigger instanceof CronTrigger cron)) {
@@ -166,8 +167,8 @@ final class TriggeredTask extends PlannedTask {
 	}
 
 	/**
-	 * The scheduler waits by the monotonic clock, even if the time of day is set
-	 * meanwhile.
+	 * Return whether a planned time has come by either clock. The scheduler waits by the
+	 * monotonic one, even if the time of day is set meanwhile.
 	 */
 	private boolean hasCome(Plan plan) {
 		return (this.nanoTime.getAsLong() - plan.plannedAt) / 1_000_000 >= plan.delay - 1
@@ -189,8 +190,8 @@ final class TriggeredTask extends PlannedTask {
 		if (progress.running() && this.trigger instanceof PeriodicTrigger periodic && !periodic.isFixedRate()) {
 			return OptionalLong.empty();
 		}
-		// A run may be missing from before the start of this instance. The expression
-		// may have changed since the record was written
+		// The record shows whether a run is missing from before the start of this
+		// instance. Use today's expression for its time, as that may have changed
 		LongStream beforeStart = progress.record()
 			.numbers(JobRecord.NEXT)
 			.filter((next) -> next > progress.settled() && next <= this.scheduledAt)
@@ -255,7 +256,8 @@ final class TriggeredTask extends PlannedTask {
 	private static final class Plan {
 
 		/**
-		 * Triggers use {@link Instant#MAX} to say "never", which has no milliseconds.
+		 * Replaces later due times. Triggers use {@link Instant#MAX} to say "never",
+		 * which does not fit into milliseconds.
 		 */
 		private static final Instant NEVER = Instant.parse("9999-01-01T00:00:00Z");
 

@@ -24,7 +24,8 @@ final class UnfinishedTasks {
 	private static final Log logger = LogFactory.getLog(UnfinishedTasks.class);
 
 	/**
-	 * How long to wait for loops to end. That is quick, as their calls are skipped.
+	 * How long a stop waits for loops to end. Most end quickly, as their calls are
+	 * skipped.
 	 */
 	private static final long LONGEST_WAIT = Duration.ofSeconds(3).toNanos();
 

@@ -1,12 +1,65 @@
 /**
  * Runs a scheduled job once for each due time, although the scheduler of every instance
- * fires. The store keeps a {@code JobRecord} beside the lock of the job, with the due
- * times that are claimed and the outcome of the last run.
+ * fires.
  * <p>
- * Begin with {@code JobRun}, which claims the due time of a {@code Firing}.
- * {@code TaskRegistry} learns the due times from the scheduler, {@code Retry} tries one
- * again after a failure of the store, and {@code JobHistory} reports to the endpoint and
- * the gauges.
+ * A <em>job</em> is a method with {@code @ScheduledLock}. A <em>task</em> is what the
+ * scheduler executes: that method, or other code that calls it. A <em>firing</em> is one
+ * execution of a task, for one <em>due time</em>. The job's lock only shows that a run is
+ * in progress. So the store also keeps a <em>record</em> beside the lock, which lists the
+ * due times that an instance has <em>claimed</em>, and the outcome of the last run. A job
+ * with keys has a lock and a record for each key.
+ * <p>
+ * <b>At the start,</b> each job is added to the {@code JobRegistry}, the one bean of this
+ * package, as a {@code JobDefinition}. Spring does not tell a task when it was due. So
+ * the {@code FiringScheduler} decorates Spring's scheduler, and adds each task with its
+ * schedule to the {@code TaskRegistry}, as a {@code PlannedTask}.
+ * <p>
+ * <b>A run</b> takes these steps, which {@code JobSteps} and {@code PublisherExecution}
+ * in package {@code interceptor.call} drive:
+ * <ol>
+ * <li><b>Fire.</b> The scheduler executes the task, and the {@code PlannedTask} creates a
+ * {@code Firing} with the due time. The task of a job's own {@code @Scheduled} binds it
+ * to the thread. Any other task is recognized on the {@code SchedulerStack} when it calls
+ * the job. A call that no task has made is a <em>call by hand</em>, and claims nothing.
+ * <li><b>Begin.</b> The interceptor asks the {@code JobRegistry} for a {@code JobRun}. A
+ * job that can have no record gets none, and keeps its lock for a while after each run
+ * instead.
+ * <li><b>Look.</b> The {@code JobRun} reads the record without the lock, and
+ * {@code DueTimeClaims} decides whether the due time is still open. If it is not, the
+ * call is skipped.
+ * <li><b>Lock.</b> The interceptor acquires the lock, or skips the call if it is busy.
+ * <li><b>Claim.</b> Under the lock, the {@code JobRun} reads the record again, lets
+ * {@code DueTimeClaims} decide again, and writes the claim. The store accepts a write
+ * only from the holder of the lock.
+ * <li><b>Run.</b> The method runs, and {@code HungRuns} warns if it seems to hang.
+ * <li><b>Finish.</b> The {@code JobRun} writes the outcome, and the lock is released.
+ * Older versions of the library read no record, so the store keeps the lock a little
+ * longer for them. The record marks that lock as <em>idle</em>, and the next run removes
+ * it.
+ * </ol>
+ * <p>
+ * <b>The record</b> is text to the store, whose interface for it is
+ * {@code JobRecordStore} in package {@code store}. {@code JobRecord} parses that text.
+ * {@code JobRequests} sends the requests for one key, each with a time limit.
+ * <p>
+ * <b>If the store fails</b> before the claim, a {@code Retry} executes the task again
+ * when the store is back. Each such execution is a new <em>round</em> of the same firing,
+ * whose {@code AttemptHistory} tells which keys have run. If the store fails after the
+ * run, {@code LateEnds} writes the outcome later, from a {@code RecordCopy}. When the
+ * application stops, {@code UnfinishedTasks} and {@code LateEnds} log what is given up.
+ * <p>
+ * <b>The endpoint and the gauges</b> read a {@code JobHistory} for each job, which has a
+ * {@code KeyHistory} for each key. That compares the record with the schedules of this
+ * instance to tell whether a run is overdue. The {@code KeyIndex} lists the keys that
+ * other instances have run. No run depends on these classes.
+ * <p>
+ * <b>Threads.</b> This package has none for a job. The steps of a {@code JobRun} return
+ * futures, which may complete on a thread of the store. Asking a scheduler about a task
+ * can block, so neither those threads nor the timer should do that.
+ * <p>
+ * {@code UnknownSchedules} handles calls whose due time is unknown, and
+ * {@code ClockChanges} warns of daylight saving time. Only {@code DueTime} and
+ * {@code JobStatus} are API.
  */
 @NullMarked
 package io.distributedlock.job;

@@ -140,7 +140,7 @@ public final class HotKeys implements LockListener {
 	}
 
 	/**
-	 * The record of a key.
+	 * The waiting time of one key in nanoseconds, its possible error, and its waits.
 	 */
 	private static final class Watched {
 

@@ -28,7 +28,8 @@ public final class JobMeters implements MeterBinder {
 	private static final Log logger = LogFactory.getLog(JobMeters.class);
 
 	/**
-	 * The gauges of one scrape share one reading of the store.
+	 * For how long a reading of the store is reused, so that the gauges of one scrape
+	 * share it.
 	 */
 	private static final long FRESH = Duration.ofMillis(500).toNanos();
 

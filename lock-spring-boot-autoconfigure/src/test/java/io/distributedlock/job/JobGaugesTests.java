@@ -255,8 +255,8 @@ class JobGaugesTests {
 	@Test
 	void failingKeyStaysKnownAmongAnyNumberOfOthers() {
 		JobHistory known = new JobHistory("job", this.job.start(schedule("cron")).job, null);
-		known.history("job::failing").ended(1, true);
-		IntStream.range(0, 3 * JobHistory.MAX_KEYS).forEach((i) -> known.history("job::" + i));
+		known.ofKey("job::failing").ended(1, true);
+		IntStream.range(0, 3 * JobHistory.MAX_KEYS).forEach((i) -> known.ofKey("job::" + i));
 		assertThat(known.histories()).hasSize(JobHistory.MAX_KEYS).extracting(KeyHistory::key).contains("job::failing");
 	}
 
