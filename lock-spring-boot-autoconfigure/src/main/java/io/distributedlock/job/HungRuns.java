@@ -77,7 +77,8 @@ public final class HungRuns {
 	 */
 	public Consumer<@Nullable Object> watch(JobDefinition job, LockSpec spec, Firing firing, @Nullable JobRun run,
 			@Nullable Thread thread) {
-		Watched call = new Watched(job, spec, firing, run, this.nanoTime.getAsLong(), new AtomicReference<>(thread));
+		Watched call = new Watched(job, spec, firing, run, this.nanoTime.getAsLong(),
+				new AtomicReference<@Nullable Thread>(thread));
 		this.watched.add(call);
 		this.sweep.by(call.start() + CHECK_INTERVAL);
 		return (result) -> {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
@@ -338,7 +339,7 @@ class HungRunsTests {
 		}
 
 		@ScheduledLock(name = "export", key = "#p0")
-		CompletableFuture<Void> export(Object id) {
+		CompletionStage<Void> export(Object id) {
 			return this.begin.get();
 		}
 
