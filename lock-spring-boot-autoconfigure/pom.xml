@@ -14,6 +14,8 @@
 	<description>API, stores and auto-configuration of distributed locks for Spring Boot</description>
 
 	<properties>
+		<agroal.version>3.0</agroal.version>
+		<narayana.version>7.3.3.Final</narayana.version>
 		<jacoco.line.floor>0.93</jacoco.line.floor>
 		<unit-test.forks>${test.forks}</unit-test.forks>
 	</properties>
@@ -238,6 +240,31 @@
 			<groupId>com.h2database</groupId>
 			<artifactId>h2</artifactId>
 			<scope>test</scope>
+		</dependency>
+		<!-- JTA for JtaTests: a pool that enlists its connections, and a transaction manager -->
+		<dependency>
+			<groupId>io.agroal</groupId>
+			<artifactId>agroal-narayana</artifactId>
+			<version>${agroal.version}</version>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>io.agroal</groupId>
+			<artifactId>agroal-pool</artifactId>
+			<version>${agroal.version}</version>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>org.jboss.narayana.jta</groupId>
+			<artifactId>narayana-jta</artifactId>
+			<version>${narayana.version}</version>
+			<scope>test</scope>
+			<exclusions>
+				<exclusion>
+					<groupId>*</groupId>
+					<artifactId>*</artifactId>
+				</exclusion>
+			</exclusions>
 		</dependency>
 		<dependency>
 			<groupId>io.projectreactor</groupId>

@@ -5,8 +5,10 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
@@ -89,7 +91,7 @@ final class StaleReadCheck {
 	 * that have asked for refusals run with them.
 	 */
 	private static boolean hasOtherSnapshot(Map<Object, Object> resources, @Nullable Integer isolation) {
-		return (isolation != null && isSnapshot(isolation)) || resources.values()
+		return isSnapshot(isolation) || resources.values()
 			.stream()
 			.anyMatch((resource) -> resource.getClass().getName().endsWith("MongoResourceHolder"));
 	}
@@ -121,13 +123,13 @@ final class StaleReadCheck {
 				: this.contexts != null && hasSnapshot(this.contexts.connections());
 	}
 
-	private static boolean isSnapshot(Connection connection) {
+	private static @Nullable Integer isolationOf(Connection connection) {
 		try {
-			return isSnapshot(connection.getTransactionIsolation());
+			return connection.getTransactionIsolation();
 		}
 		catch (SQLException ex) {
 			logger.debug("The isolation level of a transaction is not known", ex);
-			return false;
+			return null;
 		}
 	}
 
@@ -145,17 +147,11 @@ final class StaleReadCheck {
 	}
 
 	private static boolean hasSnapshot(List<Connection> connections) {
-		// This may run in each locked call, so it creates no stream
-		for (Connection connection : connections) {
-			if (!hasAutoCommit(connection) && isSnapshot(connection)) {
-				return true;
-			}
-		}
-		return false;
+		return connections.stream().anyMatch((each) -> !hasAutoCommit(each) && isSnapshot(isolationOf(each)));
 	}
 
-	private static boolean isSnapshot(int isolation) {
-		return isolation >= Connection.TRANSACTION_REPEATABLE_READ;
+	private static boolean isSnapshot(@Nullable Integer isolation) {
+		return isolation != null && isolation >= Connection.TRANSACTION_REPEATABLE_READ;
 	}
 
 	private static boolean isSnapshot(TransactionContext transaction) {
@@ -181,24 +177,37 @@ final class StaleReadCheck {
 	}
 
 	/**
-	 * Transactions of JDBC that read from a snapshot. Loaded only if Spring's support for
-	 * JDBC is present.
+	 * Finds the transactions of JDBC and JPA that read from a snapshot. Loaded only if
+	 * Spring's support for JDBC is present.
 	 */
 	private static final class Snapshots {
 
 		/**
-		 * Whether connections read from a snapshot by default, by data source. Cached
-		 * because some drivers ask the database.
+		 * The default isolation level of each data source or entity manager factory.
+		 * Cached because some drivers ask the database.
 		 */
-		private final Map<Object, Boolean> byDefault = new ConcurrentHashMap<>();
+		private final Map<Object, Integer> defaults = new ConcurrentHashMap<>();
 
 		boolean mayBeOld(Map<Object, Object> resources) {
-			Integer isolation = TransactionLocks.isolationLevel();
-			return resources.entrySet()
-				.stream()
-				.anyMatch((resource) -> resource.getValue() instanceof ConnectionHolder holder
-						&& ((isolation != null) ? isSnapshot(isolation) : this.byDefault
-							.computeIfAbsent(resource.getKey(), (ignored) -> isSnapshot(holder.getConnection()))));
+			return resources.entrySet().stream().anyMatch((each) -> mayBeOld(each.getKey(), each.getValue()));
+		}
+
+		private boolean mayBeOld(Object key, Object resource) {
+			if (resource instanceof ConnectionHolder holder) {
+				// Under JTA, a holder gives up its connection when it is suspended
+				return hasSnapshot(key,
+						() -> (holder.getConnectionHandle() != null) ? isolationOf(holder.getConnection()) : null);
+			}
+			// Under JTA, Spring binds no connection for JPA. The context of open-in-view
+			// counts only once the transaction has used it.
+			boolean used = ThreadResources.HIBERNATE_PRESENT && TransactionLocks.isUsedByTransaction(resource);
+			HibernateContext context = used ? HibernateContext.of(ThreadResources.Jpa.entityManagerIn(resource)) : null;
+			return context != null && context.usesJta() && hasSnapshot(key, context::isolationLevel);
+		}
+
+		private boolean hasSnapshot(Object key, Supplier<@Nullable Integer> ask) {
+			Integer declared = TransactionLocks.isolationLevel();
+			return isSnapshot((declared != null) ? declared : this.defaults.computeIfAbsent(key, (same) -> ask.get()));
 		}
 
 	}

@@ -100,11 +100,15 @@ final class TransactionLocks implements TransactionSynchronization {
 	 */
 	private static boolean hasResourceOfTransaction() {
 		for (Object resource : ThreadResources.all().values()) {
-			if (resource instanceof ResourceHolderSupport holder && holder.isSynchronizedWithTransaction()) {
+			if (isUsedByTransaction(resource)) {
 				return true;
 			}
 		}
 		return false;
+	}
+
+	static boolean isUsedByTransaction(Object resource) {
+		return resource instanceof ResourceHolderSupport holder && holder.isSynchronizedWithTransaction();
 	}
 
 	static boolean isOpen() {

@@ -26,6 +26,7 @@ import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.jta.JtaTransactionManager;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -73,6 +74,11 @@ public final class FenceRegistry {
 		}
 		for (String name : settings.transactionManagers().isEmpty() ? all : settings.transactionManagers()) {
 			Object manager = beans.containsBean(name) ? withoutProxy(beans.getBean(name)) : null;
+			if (manager instanceof JtaTransactionManager) {
+				String others = " If the locked code needs no JTA, name only the other managers in " + PROPERTY + ".";
+				throw refusal(key, "the fence does not support JTA, which '" + name + "' uses. Remove 'fenced', and "
+						+ "check the fencing token in your own statements." + ((all.size() > 1) ? others : ""));
+			}
 			FencedSource source = (manager != null && reportsCommits.test(manager))
 					? FencedSource.of(name, manager, settings) : null;
 			if (source == null) {

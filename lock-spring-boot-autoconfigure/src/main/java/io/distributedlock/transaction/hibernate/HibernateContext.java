@@ -75,6 +75,31 @@ public final class HibernateContext {
 	}
 
 	/**
+	 * Return whether the transactions of the context are those of JTA.
+	 * @return false if they are local to its connection
+	 */
+	public boolean usesJta() {
+		return this.session.getTransactionCoordinator().getTransactionCoordinatorBuilder().isJta();
+	}
+
+	/**
+	 * Ask the connection of the current JTA transaction for its isolation level. The
+	 * context holds that connection only during a statement. So it asks only if it has
+	 * run a query, as it could otherwise add a connection to the transaction.
+	 * @return the level, or null if the context has run no query since it was cleared, or
+	 * the transaction has failed
+	 */
+	public @Nullable Integer isolationLevel() {
+		try {
+			return this.session.getPersistenceContextInternal().hasLoadContext()
+					? this.session.doReturningWork(Connection::getTransactionIsolation) : null;
+		}
+		catch (PersistenceException ex) {
+			return null;
+		}
+	}
+
+	/**
 	 * Return an idle connection to its pool before the wait for a lock, if the context
 	 * held no connection at an earlier lock. Otherwise requests that wait for their
 	 * second lock drain the pool, while the holder of another first lock waits for a
