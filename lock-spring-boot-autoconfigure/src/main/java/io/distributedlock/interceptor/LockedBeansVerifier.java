@@ -114,10 +114,11 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		}
 		report(advisor.overrides());
 		SelfCalls.report(beans.values());
-		LockedListeners.reportSkips(locks);
+		LockedListeners.reportSkips(locks, this.beanFactory.getBeanClassLoader());
 		UnnamedLocks.report(locks);
 		UnfencedWriters.report(locks);
 		OnceOverloads.report(locks);
+		OnceWithoutKey.report(locks);
 		DisabledScheduling.report(this.beanFactory, locks, Stream.of(this.beanFactory.getBeanDefinitionNames())
 			.flatMap((name) -> Stream.ofNullable(typeOf(name))));
 	}

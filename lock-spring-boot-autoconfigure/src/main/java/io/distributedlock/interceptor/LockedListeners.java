@@ -8,9 +8,12 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.OnContention;
@@ -39,8 +42,10 @@ final class LockedListeners {
 	 * The annotations of methods whose normal return acknowledges a message. Not
 	 * {@code @EventListener}, which often skips on purpose, to run on one instance only.
 	 */
-	private static final Pattern MESSAGE_LISTENER = Pattern
-		.compile("\\w*(Kafka|Rabbit|Jms|Sqs|Pulsar|Redis|Stream|ApplicationModule)(Listener|Handler)|ServiceActivator");
+	private static final String MESSAGE_LISTENER = ".*((Kafka|Rabbit|Jms|Sqs|Pulsar|Redis|Stream|ApplicationModule)"
+			+ "(Listener|Handler)|\\bServiceActivator)";
+
+	private static final String CLOUD_STREAM = "org.springframework.cloud.stream.function.StreamBridge";
 
 	private static final String TRANSACTION_LISTENER = "org.springframework.transaction.event.TransactionalEventListener";
 
@@ -57,12 +62,12 @@ final class LockedListeners {
 	/**
 	 * Warn of message listeners that skip.
 	 */
-	static void reportSkips(List<DeclaredLock> locks) {
+	static void reportSkips(List<DeclaredLock> locks, @Nullable ClassLoader loader) {
 		Set<Method> skipping = new LinkedHashSet<>();
 		for (DeclaredLock each : locks) {
 			LockDefinition lock = each.definition();
 			if ((lock.onContention() == OnContention.SKIP || lock.onStoreFailure() == OnStoreFailure.SKIP)
-					&& receivesMessages(each.target())) {
+					&& (receivesMessages(each.target()) || isStreamFunction(each.target(), loader))) {
 				skipping.add(each.target().method());
 			}
 		}
@@ -75,14 +80,19 @@ final class LockedListeners {
 	}
 
 	private static boolean receivesMessages(TargetMethod target) {
-		if (target.method().getName().equals("onMessage")
+		return target.hasAnnotation(MESSAGE_LISTENER) || (target.method().getName().equals("onMessage")
 				&& ClassUtils.getAllInterfacesForClassAsSet(target.userClass())
 					.stream()
-					.anyMatch((type) -> type.getSimpleName().endsWith("Listener"))) {
-			return true;
-		}
-		return annotationsOf(target).stream()
-			.anyMatch((annotation) -> MESSAGE_LISTENER.matcher(annotation.getType().getSimpleName()).matches());
+					.anyMatch((type) -> type.getSimpleName().endsWith("Listener")));
+	}
+
+	/**
+	 * Return whether Spring Cloud Stream can pass messages to a method. It binds function
+	 * beans, which need no annotation for that.
+	 */
+	private static boolean isStreamFunction(TargetMethod target, @Nullable ClassLoader loader) {
+		return target.implementsAny(Consumer.class, Function.class, BiConsumer.class, BiFunction.class)
+				&& ClassUtils.isPresent(CLOUD_STREAM, loader);
 	}
 
 	/**
@@ -125,7 +135,8 @@ final class LockedListeners {
 
 	private static boolean runsInCompletedTransaction(TargetMethod target,
 			Supplier<@Nullable IndependentMethods> independent) {
-		MergedAnnotation<?> listener = annotationsOf(target).get(TRANSACTION_LISTENER);
+		MergedAnnotation<?> listener = MergedAnnotations.from(target.method(), SearchStrategy.TYPE_HIERARCHY)
+			.get(TRANSACTION_LISTENER);
 		// Before the commit, a refusal reaches the caller. With fallbackExecution, the
 		// listener also runs without a transaction.
 		if (!listener.isPresent() || target.isAsync() || listener.getBoolean("fallbackExecution")
@@ -134,10 +145,6 @@ final class LockedListeners {
 		}
 		IndependentMethods methods = independent.get();
 		return methods != null && !methods.isIndependent(target.method(), target.userClass());
-	}
-
-	private static MergedAnnotations annotationsOf(TargetMethod target) {
-		return MergedAnnotations.from(target.method(), SearchStrategy.TYPE_HIERARCHY);
 	}
 
 }

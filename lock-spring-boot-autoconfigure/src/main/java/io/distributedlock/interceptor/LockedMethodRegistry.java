@@ -175,7 +175,11 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 				locked.map(LockedMethod::problem)
 					.ifPresent((problem) -> warnings
 						.add(problem.getMessage() + " Until then, each call of the method fails."));
-				if (locked.isPresent() && !locked.get().isForOneCaller() && JobDefinition.isScheduled(method)) {
+				if (locked.isPresent() && TargetMethod.of(method, userClass).createsBeanForLaterWork()) {
+					warnings.add("%s is a @Bean method, so its lock covers only the creation of the bean. %s"
+						.formatted(LockedMethod.describe(method), ResultReader.LOCK_THE_WORK));
+				}
+				else if (locked.isPresent() && !locked.get().isForOneCaller() && JobDefinition.isScheduled(method)) {
 					warnings.add(("%s is @Scheduled. Despite its lock, it may run on several instances, one after the "
 							+ "other, or fail because the lock is busy. To run it on one instance, write "
 							+ "@ScheduledLock instead of @DistributedLock.")

@@ -42,6 +42,12 @@ import org.springframework.util.ClassUtils;
  */
 final class ResultReader {
 
+	/**
+	 * The remedy for a lock on a {@code @Bean} method.
+	 */
+	static final String LOCK_THE_WORK = "Move the lock from the @Bean method to the method that does the work. For a "
+			+ "function bean, write a class that implements Consumer, Function or Supplier, and annotate its method.";
+
 	private static final ClassLoader CLASS_LOADER = ResultReader.class.getClassLoader();
 
 	private static final boolean COROUTINES_PRESENT = LockedResult.REACTOR_PRESENT
@@ -97,21 +103,21 @@ final class ResultReader {
 		ResolvableType declared = method.genericReturnType();
 		if (method.isSuspending()) {
 			checkCoroutines(reader);
-			checkNotLate(isPublisher(type) ? findLateInside(declared) : findLate(declared), reader);
+			checkNotLate(isPublisher(type) ? findLateInside(declared, 1) : findLate(declared), method, reader);
 			return new LockedResult(Kind.PUBLISHER, type.getName().equals(FLOW), null, null, null);
 		}
 		if (CompletionStage.class.isAssignableFrom(type) || (Future.class.isAssignableFrom(type) && method.isAsync())) {
 			checkFuture(type, reader);
-			checkNotLate(findLateInside(declared), reader);
+			checkNotLate(findLateInside(declared, 1), method, reader);
 			return new LockedResult(Kind.FUTURE, false, null, null,
 					CompletableFuture.completedFuture(EMPTY.get(method.contentType())));
 		}
 		if (isPublisher(type)) {
 			ReactiveAdapter adapter = checkedAdapter(type, reader);
-			checkNotLate(findLateInside(declared), reader);
+			checkNotLate(findLateInside(declared, 1), method, reader);
 			return new LockedResult(Kind.PUBLISHER, adapter.isMultiValue(), null, adapter, null);
 		}
-		checkNotLate(findLate(declared), reader);
+		checkNotLate(findLate(declared), method, reader);
 		return new LockedResult(Kind.VALUE, false, mayBeLate(type) ? ResultReader::isLateValue : null, null,
 				EMPTY.get(type));
 	}
@@ -205,14 +211,15 @@ final class ResultReader {
 				|| (value instanceof Iterable && !(value instanceof Collection));
 	}
 
-	private static void checkNotLate(@Nullable Class<?> late, AttributeReader reader) {
+	private static void checkNotLate(@Nullable Class<?> late, TargetMethod method, AttributeReader reader) {
 		if (late != null) {
+			String remedy = Future.class.isAssignableFrom(late)
+					? "Return a CompletableFuture, or make the method @Async."
+					: "Return its content, such as a List, or lock the method that uses it.";
 			throw reader.invalid(
 					"The method returns a %s, which does its work when the method has returned and the lock is free again."
 						.formatted(late.getName()),
-					Future.class.isAssignableFrom(late) ? "Return a CompletableFuture, or make the method @Async."
-							: "Return its content, such as a List, or lock the method that uses it.",
-					null);
+					method.createsBean() ? LOCK_THE_WORK : remedy, null);
 		}
 	}
 
@@ -226,12 +233,9 @@ final class ResultReader {
 	}
 
 	/**
-	 * Find a late type in the type that a future or publisher yields.
+	 * Find a late type among the arguments of a type, such as the content of a future.
+	 * @param depth how deeply these arguments are nested, beginning with 1
 	 */
-	private static @Nullable Class<?> findLateInside(ResolvableType declared) {
-		return findLateInside(declared, 1);
-	}
-
 	private static @Nullable Class<?> findLateInside(ResolvableType declared, int depth) {
 		for (ResolvableType argument : declared.getGenerics()) {
 			Class<?> type = argument.resolve();

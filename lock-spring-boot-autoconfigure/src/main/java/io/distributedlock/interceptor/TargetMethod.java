@@ -15,6 +15,7 @@ import io.distributedlock.InvalidLockDefinitionException;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.InitializingBean;
+import org.springframework.context.annotation.Bean;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.MethodParameter;
 import org.springframework.core.ResolvableType;
@@ -278,6 +279,40 @@ record TargetMethod(Method invoked, Method method, Class<?> userClass) {
 		return declaring == InitializingBean.class || declaring == DisposableBean.class
 				|| LIFECYCLE_ANNOTATIONS.stream()
 					.anyMatch((type) -> AnnotatedElementUtils.isAnnotated(this.method, type));
+	}
+
+	/**
+	 * Return whether this method implements a method of one of the interfaces.
+	 */
+	boolean implementsAny(Class<?>... interfaces) {
+		return Stream.of(interfaces)
+			.filter((type) -> type.isAssignableFrom(this.userClass))
+			.flatMap((type) -> Stream.of(type.getMethods()))
+			.anyMatch((declared) -> of(declared, this.userClass).method().equals(this.method));
+	}
+
+	/**
+	 * Return whether the method has an annotation or meta-annotation whose qualified name
+	 * matches a regular expression. The libraries of such annotations may be missing.
+	 */
+	boolean hasAnnotation(String regex) {
+		return MergedAnnotations.from(this.method, SearchStrategy.TYPE_HIERARCHY)
+			.stream()
+			.anyMatch((annotation) -> annotation.getType().getName().matches(regex));
+	}
+
+	boolean createsBean() {
+		return AnnotatedElementUtils.hasAnnotation(this.method, Bean.class);
+	}
+
+	/**
+	 * Return whether this is a {@code @Bean} method with an annotation that declares
+	 * later work, such as {@code @InboundChannelAdapter}. Its lock is then meant for that
+	 * work.
+	 */
+	boolean createsBeanForLaterWork() {
+		return createsBean()
+				&& hasAnnotation(".*\\.(integration\\.annotation\\.\\w+|Scheduled|ScheduledLock|PollableBean)");
 	}
 
 	private static Stream<Method> interfaceMethods(Method implementation, Class<?> userClass) {

@@ -2,6 +2,11 @@ package io.distributedlock.interceptor;
 
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
 import io.distributedlock.DistributedLock;
@@ -14,6 +19,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
+import org.springframework.asm.ClassWriter;
+import org.springframework.asm.Opcodes;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
@@ -49,6 +57,17 @@ class LockedListenersTests {
 			.matcher(StartWarnings.of(Consumers.class))
 			.results()
 			.map((warning) -> warning.group(1))).containsExactlyInAnyOrder("busy", "down", "composed", "onMessage");
+	}
+
+	@Test
+	void warnsOfFunctionBeansThatSkipOnlyWithSpringCloudStream() {
+		Class<?>[] types = { SkippingConsumer.class, SkippingFunction.class, HarmlessFunctions.class };
+		assertThat(StartWarnings.of(types)).isEmpty();
+		DefaultListableBeanFactory beans = new DefaultListableBeanFactory();
+		beans.setBeanClassLoader(new WithCloudStream());
+		assertThat(StartWarnings.of(beans, Map.of(), types).lines()).satisfiesExactly(
+				(warning) -> assertThat(warning).contains("SkippingConsumer.accept(String) is a message listener"),
+				(warning) -> assertThat(warning).contains("SkippingFunction.apply(String) is a message listener"));
 	}
 
 	@Test
@@ -144,6 +163,60 @@ class LockedListenersTests {
 		@EventListener(String.class)
 		@DistributedLock(name = "a", onContention = OnContention.SKIP)
 		void onOneInstance() {
+		}
+
+	}
+
+	/**
+	 * Has an empty class with the name by which Spring Cloud Stream is recognized.
+	 */
+	private static final class WithCloudStream extends ClassLoader {
+
+		WithCloudStream() {
+			super(LockedListenersTests.class.getClassLoader());
+			ClassWriter writer = new ClassWriter(0);
+			writer.visit(Opcodes.V17, Opcodes.ACC_PUBLIC, "org/springframework/cloud/stream/function/StreamBridge",
+					null, "java/lang/Object", null);
+			byte[] code = writer.toByteArray();
+			defineClass("org.springframework.cloud.stream.function.StreamBridge", code, 0, code.length);
+		}
+
+	}
+
+	static class SkippingConsumer implements Consumer<String> {
+
+		@Override
+		@DistributedLock(name = "a", onContention = OnContention.SKIP)
+		public void accept(String message) {
+		}
+
+	}
+
+	static class SkippingFunction implements Function<String, Optional<String>> {
+
+		@Override
+		@DistributedLock(name = "a", onStoreFailure = OnStoreFailure.SKIP)
+		public Optional<String> apply(String message) {
+			return Optional.of(message);
+		}
+
+	}
+
+	static class HarmlessFunctions implements Consumer<String>, Supplier<Optional<String>> {
+
+		@Override
+		@DistributedLock(name = "a")
+		public void accept(String message) {
+		}
+
+		@DistributedLock(name = "a", onContention = OnContention.SKIP)
+		void accept(int overload) {
+		}
+
+		@Override
+		@DistributedLock(name = "a", onContention = OnContention.SKIP)
+		public Optional<String> get() {
+			return Optional.empty();
 		}
 
 	}

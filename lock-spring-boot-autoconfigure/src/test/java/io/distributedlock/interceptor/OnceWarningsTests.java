@@ -90,7 +90,8 @@ class OnceWarningsTests {
 	void overloadsThatShareAMarkAreReportedOnce() {
 		assertThat(StartWarnings.of(Overloads.class, MoreOverloads.class).lines()).satisfiesExactlyInAnyOrder(
 				(warning) -> assertThat(warning).contains(".on(Created), ", ".on(Paid)]", OVERLOADS, "different names"),
-				(warning) -> assertThat(warning).contains(".close(), ", ".close(String)]", OVERLOADS));
+				(warning) -> assertThat(warning).contains(".close(), ", ".close(String)]", OVERLOADS),
+				(warning) -> assertThat(warning).contains(".close(String) has onceFor but no key"));
 	}
 
 	@Test

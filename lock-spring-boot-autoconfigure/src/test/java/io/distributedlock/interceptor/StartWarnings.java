@@ -29,7 +29,10 @@ final class StartWarnings {
 	}
 
 	static String of(Map<String, LockOverride> overrides, Class<?>... types) {
-		DefaultListableBeanFactory beans = new DefaultListableBeanFactory();
+		return of(new DefaultListableBeanFactory(), overrides, types);
+	}
+
+	static String of(DefaultListableBeanFactory beans, Map<String, LockOverride> overrides, Class<?>... types) {
 		for (int i = 0; i < types.length; i++) {
 			beans.registerBeanDefinition("bean" + i, new RootBeanDefinition(types[i]));
 		}
