@@ -24,8 +24,9 @@ interface Caller {
 	long waitTime();
 
 	/**
-	 * Return whether the wait time is no longer than another one. A call with several
-	 * keys has a little less time for each further key, so a tenth more is tolerated.
+	 * Return whether the wait time is no longer than another one, with a tolerance of a
+	 * tenth. The other time may be that of a call with several keys, which has a little
+	 * less time for each further key.
 	 */
 	default boolean waitsAtMost(long other) {
 		return waitTime() - waitTime() / 10 <= other;
@@ -33,14 +34,15 @@ interface Caller {
 
 	/**
 	 * Return the obstacles for which the caller may be refused without losing work in
-	 * silence. Only on its own thread.
+	 * silence. Must be called on the caller's thread, because its stack decides.
 	 */
 	Set<Obstacle> permittedRefusals();
 
 	/**
 	 * End the wait, unless the lock may be free and the reply of the store is still due.
 	 * @param obstacles the wait continues unless its obstacle is one of these
-	 * @param urgent whether, during an outage, the caller may not even wait for a reply
+	 * @param urgent whether to end the wait during an outage even if the store has had no
+	 * time to reply
 	 * @return the obstacle, or null if this call has not ended the wait
 	 */
 	@Nullable Obstacle refuse(Set<Obstacle> obstacles, boolean urgent);

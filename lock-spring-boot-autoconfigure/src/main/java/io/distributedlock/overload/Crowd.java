@@ -25,8 +25,9 @@ import org.jspecify.annotations.Nullable;
 final class Crowd {
 
 	/**
-	 * For how long the waiters must be few until the crowd is over. Waiters that have
-	 * arrived together also leave together, for a moment.
+	 * A crowd ends when waiters have occupied less than half of the threads for this
+	 * long. Waiters that arrived together also leave together, and that short gap must
+	 * not end it.
 	 */
 	private static final long END_DELAY = Duration.ofSeconds(1).toNanos();
 
@@ -47,7 +48,7 @@ final class Crowd {
 	private long lastCrowdedAt;
 
 	/**
-	 * Since when the server has been backed up without a warning.
+	 * Since when the server has been backed up. Each warning resets this time.
 	 */
 	private long backedUpSince;
 
@@ -119,9 +120,10 @@ final class Crowd {
 	}
 
 	/**
-	 * Return the callers to refuse, the latest first. Of those that may be refused, the
-	 * earliest keep up to half of the threads. One key gets at most half of what the
-	 * others leave, which keeps its lock busy and leaves room for further keys.
+	 * Return the callers to refuse, the latest first. Among the callers that may be
+	 * refused, the earliest go on waiting, on up to half of the threads. One key gets at
+	 * most half of the places that the other keys leave, so that its lock stays in use
+	 * and further keys find room.
 	 */
 	synchronized Deque<Surplus> surplus(long now) {
 		Deque<Surplus> surplus = new ArrayDeque<>();
@@ -165,7 +167,8 @@ final class Crowd {
 
 	/**
 	 * Find out whether waiters have backed up the server for a whole wait time, in spite
-	 * of any refusals. The next result needs another wait time.
+	 * of any refusals. After it has returned a key, this method returns null for another
+	 * wait time.
 	 * @return the key for which most of them wait, or null if they have not
 	 */
 	synchronized @Nullable String takeKeyToWarnOf(long now) {
@@ -186,7 +189,7 @@ final class Crowd {
 	 * A caller to refuse.
 	 *
 	 * @param caller the caller
-	 * @param obstacles it may go on waiting unless one of these keeps it from its lock
+	 * @param obstacles the caller is refused only if one of these keeps it from its lock
 	 */
 	record Surplus(Caller caller, Set<Obstacle> obstacles) {
 

@@ -16,17 +16,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Refuses the surplus callers of one web server, one for each request that waits for a
- * thread. So nobody is refused while the server has a thread to spare. That happens when
- * a caller arrives, and in a review that runs only while there is a {@link Crowd}.
+ * thread. So nobody is refused while the server has a thread to spare. Callers are
+ * refused when a new one arrives, and in a periodic review that runs only while there is
+ * a {@link Crowd}.
  */
 final class CrowdControl {
 
 	static final Duration REVIEW_INTERVAL = Duration.ofMillis(100);
 
 	/**
-	 * The share of the threads that one review frees from waiters for busy locks. A few
-	 * are enough: the requests that get these threads are refused on arrival, and the
-	 * older waiters keep their places.
+	 * One review refuses waiters for busy locks on about this share of the threads at
+	 * most. A few free threads are enough to empty the queue: further callers that get
+	 * them are refused on arrival, and the older waiters keep their places.
 	 */
 	private static final double BUSY_SHARE_PER_REVIEW = 0.05;
 
@@ -63,14 +64,16 @@ final class CrowdControl {
 
 	/**
 	 * Let a caller wait. If a request needs its thread, it may be refused at once.
-	 * @return false if it has entered before. Otherwise {@link #leave} must follow
+	 * @return false if the caller has entered before. After true, {@link #leave} must be
+	 * called
 	 */
 	boolean enter(Caller caller) {
 		if (this.crowd.contains(caller)) {
 			return false;
 		}
 		long now = this.clock.getAsLong();
-		// Asking the caller is slow, and those that came before the crowd may all stay
+		// A caller that arrives before there is a crowd is never refused. That saves the
+		// slow look at its stack
 		Set<Obstacle> permitted = this.crowd.exists() ? caller.permittedRefusals() : Set.of();
 		if (this.crowd.add(caller, permitted, now)) {
 			this.later.execute(this::review);
@@ -80,7 +83,7 @@ final class CrowdControl {
 	}
 
 	/**
-	 * Learn that a wait has ended.
+	 * Record that a wait has ended.
 	 * @param obstacle what has kept the caller from its lock, or null if that was granted
 	 */
 	void leave(Caller caller, @Nullable Obstacle obstacle) {
@@ -116,8 +119,9 @@ final class CrowdControl {
 		}
 		Collection<Surplus> surplus = this.crowd.surplus(now);
 		int needed = Math.min(queued, limit);
-		// In an outage, callers can arrive so fast that even their wait for a reply uses
-		// up the threads
+		// If nobody could be refused and the queue is long, also refuse callers that
+		// still await a reply. In an outage, they can arrive fast enough to use up the
+		// threads
 		if (refuse(surplus, needed, false, now) == 0 && 2 * queued >= this.threads.size()) {
 			refuse(surplus, needed, true, now);
 		}

@@ -7,7 +7,7 @@ import java.util.TreeMap;
 
 /**
  * Detects an overload in which no caller times out, because the requests spend their time
- * in the web server's queue instead. Guarded by the {@link Crowd}.
+ * in the web server's queue instead. Only the {@link Crowd} calls it, under its monitor.
  * <p>
  * Refusals hide whether the queue would still grow, and clients that try again at once
  * look like an overload. So a growing queue permits only one round of refusals. The next
@@ -44,8 +44,8 @@ final class RequestQueue {
 	private long roundEnd;
 
 	/**
-	 * The longest wait time of the callers that were refused. It returns to 0 when none
-	 * was for that long.
+	 * The longest wait time of the callers that were refused. It returns to 0 when nobody
+	 * has been refused for that long, and for at least a {@link #ROUND}.
 	 */
 	private long refusedWaitTime;
 
@@ -56,7 +56,8 @@ final class RequestQueue {
 	}
 
 	/**
-	 * Forget the past, in which the queue was empty or kept short.
+	 * Measure the growth anew, from an empty queue. Lengths from before a crowd or from a
+	 * round of refusals say nothing about it.
 	 */
 	void restart(long now) {
 		this.lastSeen.clear();
@@ -83,9 +84,9 @@ final class RequestQueue {
 	}
 
 	/**
-	 * A new record length is not enough. After a burst, the queue still gains the
-	 * requests that need no lock. So its last third must have come at about the same pace
-	 * as the middle one.
+	 * Return whether the queue has reached a new peak, and has gained its last third at
+	 * about the same pace as the middle one. A peak alone proves no overload: after a
+	 * burst, the queue still slowly gains the requests that need no lock.
 	 */
 	private boolean growsSteadily(int length, long now) {
 		this.lastSeen.tailMap(length, true).clear();

@@ -19,18 +19,20 @@ import org.springframework.util.ReflectionUtils;
  * <p>
  * The pool is read from the running server, because a customizer can change what the
  * properties say. Its public getters are called by name: the servers are optional, and
- * their types have different packages in Spring Boot 3 and 4.
+ * their types have different packages in Spring Boot 3 and 4. For a native image, each
+ * getter must be in {@code reflection.properties}.
  *
  * @param executor runs the requests
  * @param size the highest number of threads
  * @param queued counts the tasks for which there is no thread
- * @param countable up to how many requests the pool knows of all of them
+ * @param countable from this many running and queued requests on, more may wait outside
+ * the pool, where they are not counted
  */
 record ServerPool(Executor executor, int size, IntSupplier queued, int countable) {
 
 	/**
-	 * The share of Tomcat's connections that are assumed to carry a request when it has
-	 * reached its limit and accepts no more.
+	 * When this share of Tomcat's {@code maxConnections} carries a request, Tomcat is
+	 * assumed to accept no more connections, so that further requests wait uncounted.
 	 */
 	private static final double ACTIVE_CONNECTIONS = 0.95;
 
@@ -60,7 +62,8 @@ record ServerPool(Executor executor, int size, IntSupplier queued, int countable
 		}
 		Semaphore permits = permits(executor);
 		if (permits != null) {
-			// Jetty's selector needs a permit, too, so requests wait for it unnoticed
+			// The count is never complete: Jetty's selector needs a permit, too, and the
+			// requests that it has not read yet are not counted
 			return new ServerPool(executor, size, permits::getQueueLength, 0);
 		}
 		int countable = (find(server, List.of(TOMCAT + "getMaxConnections")) instanceof Integer limit && limit > 0)
@@ -83,7 +86,8 @@ record ServerPool(Executor executor, int size, IntSupplier queued, int countable
 	}
 
 	private static IntSupplier queue(Executor pool, int size) {
-		// Tomcat's queue also has the tasks that an idle thread is about to take
+		// On Tomcat, count the unfinished tasks beyond the number of threads. Its queue
+		// also has tasks that an idle thread is about to take
 		IntSupplier unfinished = counter(pool, "getSubmittedCount");
 		if (unfinished != null) {
 			return () -> unfinished.getAsInt() - size;

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 final class ServerThreads {
 
 	/**
-	 * How many probes are sent while one of them waits. The longer the delay, the rarer
-	 * they are, so only a few are queued at a time.
+	 * The next probe is sent after the age of the oldest one, divided by this number. So
+	 * probes get rarer as the delay grows, and only a few are queued at a time.
 	 */
 	private static final int PROBES_PER_DELAY = 8;
 
@@ -99,7 +99,8 @@ final class ServerThreads {
 			});
 		}
 		catch (RejectedExecutionException ex) {
-			// The server stops, or limits its queue and so the delay
+			// Do without this probe: the server is stopping, or its queue is bounded,
+			// which also bounds the delay
 			this.probes.remove(now);
 		}
 	}

@@ -43,7 +43,8 @@ public final class ThreadGuard {
 	private volatile @Nullable CrowdControl control;
 
 	/**
-	 * Whether a handler may answer in place of an annotated method whose lock is busy.
+	 * Whether the application has a {@link LockFailureHandler}. It may hide a refusal
+	 * from the caller, so annotated methods are then not refused for a busy lock.
 	 */
 	private volatile boolean failureHandler;
 
@@ -70,7 +71,8 @@ public final class ThreadGuard {
 	}
 
 	/**
-	 * Create the watcher for one run of an engine.
+	 * Create the watcher that tells this guard of the waiters of an engine, from its
+	 * start to its stop.
 	 * @param view the engine
 	 * @return the watcher
 	 */
@@ -129,9 +131,9 @@ public final class ThreadGuard {
 		}
 
 		/**
-		 * Spring only logs the exception of a listener while a transaction completes. Its
-		 * flags do not show that state if the listener has begun another transaction, but
-		 * the stack does.
+		 * A caller is never refused while a transaction completes, because Spring only
+		 * logs the exception of a listener then. The stack shows that state, whereas
+		 * Spring's flags do not if the listener has begun another transaction.
 		 */
 		@Override
 		public Set<Obstacle> permittedRefusals() {

@@ -12,10 +12,10 @@ import io.distributedlock.watch.Obstacle;
 
 /**
  * Detects an overload in which many callers use up their wait time, because of an outage
- * or a busy key. Guarded by the {@link Crowd}.
+ * or a busy key. Only the {@link Crowd} calls it, under its monitor.
  * <p>
- * A wait that was spent partly in a queue and partly in an outage counts for neither,
- * because a new caller that meets only one of the two may well be served.
+ * A wait that was spent partly on a busy lock and partly in an outage counts for neither
+ * cause, because a new caller that meets only one of the two may well be served.
  */
 final class Timeouts {
 
@@ -26,7 +26,8 @@ final class Timeouts {
 	private final Deque<Timeout> recent = new ArrayDeque<>();
 
 	/**
-	 * The longest wait time that was used up, for the obstacles with many time-outs.
+	 * For each cause, the longest wait time that a caller has used up. Has only causes
+	 * whose obstacle has had many time-outs.
 	 */
 	private final Map<Cause, Long> longest = new HashMap<>();
 
@@ -63,8 +64,8 @@ final class Timeouts {
 			if (this.recent.size() >= this.threads) {
 				this.recent.removeFirst();
 			}
-			// Callers that arrive together time out together, so the next time-out may
-			// be a whole wait away
+			// A time-out counts for a little more than another wait. Callers that arrive
+			// together time out together, so the next time-out may be that far away
 			this.recent.add(new Timeout(Cause.of(obstacle, caller), caller.waitTime(), now + waited + margin(waited)));
 		}
 	}
@@ -101,8 +102,8 @@ final class Timeouts {
 	}
 
 	/**
-	 * Return whether many callers have timed out, one of them with the same cause as this
-	 * caller and at least its wait time.
+	 * Return whether many callers have timed out for this obstacle, one of them with at
+	 * least the wait time of this caller and, for a busy lock, with its key.
 	 */
 	boolean areManyBefore(Caller caller, Obstacle obstacle) {
 		Long waitTime = this.longest.get(Cause.of(obstacle, caller));

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Stores the holder of each lock and the queue of its waiters, atomically and with
- * expiry. Threads and renewal are up to the engine.
+ * expiry. The engine lets threads wait, and decides when to renew.
  * <p>
  * An application uses a store of its own by declaring it as a bean of this type.
  * <p>
@@ -58,8 +58,9 @@ import org.jspecify.annotations.Nullable;
 public interface LockStore {
 
 	/**
-	 * The number of consecutive fencing tokens in a grant. So a JVM can pass a lease on
-	 * among its threads, and each gets a higher fencing token.
+	 * The number of consecutive fencing tokens in a grant. With them, a JVM can pass a
+	 * lease on among its threads without the store, and each thread gets a higher fencing
+	 * token.
 	 */
 	int TOKENS_PER_GRANT = 64;
 
@@ -79,8 +80,8 @@ public interface LockStore {
 	 * its lease is renewed as by {@link #renew}. A waiter keeps its place.
 	 * @param request the key, the owner and the time to live
 	 * @param enqueue whether the owner waits if the lock is busy. It then gets a place in
-	 * the queue, and is told when to ask again. A store without such messages says so in
-	 * its reply
+	 * the queue, and is told when to ask again. A store without such messages replies
+	 * with {@code queued} set to false
 	 * @return {@link AcquireReply.Granted} or {@link AcquireReply.Busy}
 	 */
 	CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue);
@@ -107,8 +108,8 @@ public interface LockStore {
 
 	/**
 	 * Let all keys of one lock continue from the same fencing tokens, so that the next
-	 * holder of any of them gets higher ones. By default, nothing is done, so the order
-	 * across keys rests on the clock of the store.
+	 * holder of any of them gets higher ones. By default, nothing is done, because a
+	 * store takes the fencing tokens of all keys from one sequence.
 	 * @param keys the requests for the current key and its former keys, all just granted
 	 * @param last the grant of the last of them
 	 * @return the grant for the whole lock
@@ -130,8 +131,9 @@ public interface LockStore {
 
 	/**
 	 * Release the lock, but only if this owner holds it, and tell the first waiter to
-	 * ask. The lock is kept for that waiter for a moment only, as the waiter may be dead.
-	 * If the owner waits, it loses its place. Repeating a release is harmless.
+	 * ask. The lock is reserved for that waiter for a moment only, as the waiter may be
+	 * dead. If the owner of the request is a waiter, it loses its place in the queue.
+	 * Repeating a release is harmless.
 	 * @param request the request that was granted or queued
 	 * @return whether the owner held the lock
 	 */
@@ -139,8 +141,8 @@ public interface LockStore {
 
 	/**
 	 * Keep a lock for a while after its owner has released it, and then let it expire.
-	 * Unlike {@link #renew}, this also shortens the time to live. Soon after that time,
-	 * waiters notice that the lock is free.
+	 * Unlike {@link #renew}, this also shortens the time to live. Waiters must notice
+	 * soon after the new expiry that the lock is free.
 	 * <p>
 	 * By default, the time to live is not shortened. Scheduled jobs then skip all runs
 	 * that are due before it ends.
@@ -177,8 +179,8 @@ public interface LockStore {
 	CompletionStage<LockState> inspect(String key);
 
 	/**
-	 * Return how long a lock lasts. A store can override this to save the rest of
-	 * {@link #inspect}.
+	 * Return how long a lock lasts. By default, this calls {@link #inspect}. A store can
+	 * override it with a cheaper request.
 	 * @param key the key of the lock
 	 * @return the time, which is zero if it is unknown, or empty if the lock is free
 	 * @hidden
@@ -204,8 +206,8 @@ public interface LockStore {
 	}
 
 	/**
-	 * Return some of the locks that {@link #scan(String, int)} returns. A store can
-	 * override this to save the inspection of the others.
+	 * Return the wanted locks among those that {@link #scan(String, int)} returns. A
+	 * store can override this so that it need not inspect the others.
 	 * @param cursor the cursor of the previous page, or null for the first page
 	 * @param size about how many locks to return
 	 * @param wanted selects the locks by their keys, on any thread
@@ -245,9 +247,9 @@ public interface LockStore {
 	}
 
 	/**
-	 * Return the notes of the instances. Without them, deadlocks are found only within
-	 * one instance, and the method and thread of a holder are known only there. May be
-	 * called before the start.
+	 * Return the notes in which instances tell each other who holds and awaits a lock.
+	 * Without them, deadlocks are found only within one instance, and the method and
+	 * thread of a holder are known only there. May be called before the start.
 	 * @return the notes, or null (the default) if this store keeps none
 	 * @since 0.1.0
 	 */
@@ -266,15 +268,17 @@ public interface LockStore {
 
 	/**
 	 * Begin to receive messages for this instance, unless it does already. This may take
-	 * a while and may fail. {@link StoreListener#checkAll()} is called when it is done. A
-	 * store also does this by itself when the first owner has to wait.
+	 * a while and may fail. Once messages arrive, the store calls
+	 * {@link StoreListener#checkAll()}. A store also begins to listen by itself when the
+	 * first owner has to wait.
 	 */
 	default void listen() {
 	}
 
 	/**
-	 * Check that messages for this instance still arrive: an owner has got a lock by
-	 * asking again, without a message. Does not block. Does nothing by default.
+	 * Check that messages for this instance still arrive. The engine calls this when a
+	 * queued owner has got its lock by asking again, without having been told. Does not
+	 * block. Does nothing by default.
 	 */
 	default void verifyListening() {
 	}
