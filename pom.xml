@@ -417,6 +417,17 @@
 
 	<profiles>
 		<profile>
+			<!-- The recipes that need Kafka and RabbitMQ. No other build downloads their libraries -->
+			<id>brokers</id>
+			<modules>
+				<module>docs/recipes/brokers</module>
+			</modules>
+			<properties>
+				<!-- Only that module runs its tests -->
+				<skipTests>true</skipTests>
+			</properties>
+		</profile>
+		<profile>
 			<!-- What a build checks besides the tests, unless it is asked for certain tests -->
 			<id>checks</id>
 			<activation>
@@ -503,6 +514,9 @@
 		<profile>
 			<!-- Every test that needs neither a quiet machine nor hours, and the slow checks -->
 			<id>full</id>
+			<modules>
+				<module>docs/recipes/batch</module>
+			</modules>
 			<properties>
 				<failsafe.skip>false</failsafe.skip>
 				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>

@@ -18,7 +18,8 @@ public final class RecipesDocument {
 	public static String read() {
 		try {
 			return Files.readString(DOCS.resolve("recipes.md")) + Files.readString(DOCS.resolve("migration.md"))
-					+ Files.readString(DOCS.resolve("getting-started.md"));
+					+ Files.readString(DOCS.resolve("getting-started.md"))
+					+ Files.readString(DOCS.resolve("listeners.md"));
 		}
 		catch (IOException ex) {
 			throw new UncheckedIOException(ex);

@@ -3,6 +3,7 @@ package io.distributedlock.recipes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -18,19 +19,32 @@ class RecipesDocumentTests {
 
 	private static final Pattern CODE = Pattern.compile("```java\n(.*?)```", Pattern.DOTALL);
 
+	private static final Pattern YAML = Pattern.compile("```yaml\n(.*?)```", Pattern.DOTALL);
+
 	private static final Pattern SPACE = Pattern.compile("\\s+");
 
 	@Test
 	void codeIsCompiled() throws IOException {
-		List<String> sources = sources();
+		List<String> sources = sources(".java");
 		assertThat(CODE.matcher(RecipesDocument.read()).results().map((code) -> code.group(1))).hasSizeGreaterThan(3)
 			.allSatisfy((code) -> assertThat(sources).anyMatch((source) -> source.contains(withoutSpace(code))));
 	}
 
-	private static List<String> sources() throws IOException {
-		try (Stream<Path> files = Files.walk(RecipesDocument.DOCS.resolve("recipes/src/test/java"))) {
-			return files.filter((file) -> file.toString().endsWith(".java")).map(RecipesDocumentTests::read).toList();
+	@Test
+	void settingsOfListenersAreThoseOfTheTests() throws IOException {
+		String page = Files.readString(RecipesDocument.DOCS.resolve("listeners.md"));
+		assertThat(YAML.matcher(page).results().map((code) -> withoutSpace(code.group(1)))).isNotEmpty()
+			.isSubsetOf(sources(".yml"));
+	}
+
+	private static List<String> sources(String ending) throws IOException {
+		List<String> sources = new ArrayList<>();
+		for (String directory : List.of("recipes/src", "recipes/batch/src", "recipes/brokers/src")) {
+			try (Stream<Path> files = Files.walk(RecipesDocument.DOCS.resolve(directory))) {
+				files.filter((file) -> file.toString().endsWith(ending)).forEach((file) -> sources.add(read(file)));
+			}
 		}
+		return sources;
 	}
 
 	private static String read(Path file) {

@@ -1,0 +1,53 @@
+package io.distributedlock.recipes.batch;
+
+import java.time.Clock;
+import java.time.LocalDate;
+
+import io.distributedlock.ScheduledLock;
+
+import org.springframework.batch.core.BatchStatus;
+import org.springframework.batch.core.job.Job;
+import org.springframework.batch.core.job.JobExecution;
+import org.springframework.batch.core.job.JobExecutionException;
+import org.springframework.batch.core.job.parameters.JobParameters;
+import org.springframework.batch.core.job.parameters.JobParametersBuilder;
+import org.springframework.batch.core.launch.JobOperator;
+import org.springframework.batch.core.repository.JobRepository;
+import org.springframework.scheduling.annotation.Scheduled;
+
+class Billing {
+
+	private final JobRepository repository;
+
+	private final JobOperator operator;
+
+	private final Job job;
+
+	private final Clock clock;
+
+	Billing(JobRepository repository, JobOperator operator, Job job, Clock clock) {
+		this.repository = repository;
+		this.operator = operator;
+		this.job = job;
+		this.clock = clock;
+	}
+
+	@Scheduled(cron = "0 */10 * * * *")
+	@ScheduledLock(name = "billing")
+	void bill() throws JobExecutionException {
+		JobParameters today = new JobParametersBuilder().addLocalDate("day", LocalDate.now(this.clock))
+			.toJobParameters();
+		JobExecution last = this.repository.getLastJobExecution(this.job.getName(), today);
+		if (last != null && last.getStatus() == BatchStatus.COMPLETED) {
+			return;
+		}
+		if (last != null && last.isRunning()) {
+			this.operator.recover(last); // it no longer holds the lock
+		}
+		BatchStatus status = this.operator.start(this.job, today).getStatus();
+		if (status != BatchStatus.COMPLETED) {
+			throw new JobExecutionException("Billing is " + status);
+		}
+	}
+
+}

@@ -1,0 +1,235 @@
+package io.distributedlock.recipes.batch;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
+
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import redis.embedded.RedisServer;
+
+import org.springframework.batch.core.BatchStatus;
+import org.springframework.batch.core.job.Job;
+import org.springframework.batch.core.job.JobExecutionException;
+import org.springframework.batch.core.job.builder.JobBuilder;
+import org.springframework.batch.core.job.parameters.JobParameters;
+import org.springframework.batch.core.launch.JobOperator;
+import org.springframework.batch.core.repository.JobRepository;
+import org.springframework.batch.core.step.Step;
+import org.springframework.batch.core.step.builder.StepBuilder;
+import org.springframework.batch.infrastructure.item.support.ListItemReader;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.task.SimpleAsyncTaskExecutor;
+import org.springframework.data.redis.core.StringRedisTemplate;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.PlatformTransactionManager;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+/**
+ * Tests that the recipe for Spring Batch bills each customer once.
+ */
+@Tag("full")
+@Timeout(300)
+class BillingIntegrationTests {
+
+	private static final List<Integer> CUSTOMERS = IntStream.rangeClosed(1, 100).boxed().toList();
+
+	private static final int DIED = 45;
+
+	private final CompletableFuture<Void> paused = new CompletableFuture<>();
+
+	private final CompletableFuture<Void> resumed = new CompletableFuture<>();
+
+	@TempDir
+	private Path directory;
+
+	private RedisServer redis;
+
+	private int port;
+
+	private ConfigurableApplicationContext application;
+
+	@BeforeEach
+	void startRedis() throws IOException {
+		try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+			this.port = socket.getLocalPort();
+		}
+		this.redis = RedisServer.newRedisServer().bind("127.0.0.1").port(this.port).setting("save \"\"").build();
+		this.redis.start();
+	}
+
+	@AfterEach
+	void stop() throws IOException {
+		this.resumed.complete(null);
+		if (this.application != null) {
+			this.application.close();
+		}
+		this.redis.stop();
+	}
+
+	@Test
+	void executionThatFailsIsReportedAndContinuedUntilItHasCompleted() throws Exception {
+		start(onceInTheFifthChunk(() -> {
+			throw new IllegalStateException("The printer is down");
+		}));
+		assertThatExceptionOfType(JobExecutionException.class).isThrownBy(this::bill).withMessage("Billing is FAILED");
+		assertThat(invoices()).hasSize(40);
+		bill();
+		bill();
+		assertThat(invoices()).isEqualTo(CUSTOMERS);
+		assertThat(executions()).containsExactly("FAILED", "COMPLETED");
+	}
+
+	@Test
+	void executionOfAnInstanceThatDiesIsContinued() throws Exception {
+		Path log = this.directory.resolve("log");
+		Path arguments = Files.writeString(this.directory.resolve("arguments"),
+				"-cp \"" + System.getProperty("java.class.path") + "\"");
+		Process first = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+				"-XX:TieredStopAtLevel=1", "@" + arguments, DyingInstance.class.getName(), String.valueOf(this.port),
+				this.directory.toString())
+			.redirectErrorStream(true)
+			.redirectOutput(log.toFile())
+			.start();
+		try {
+			assertThat(first.waitFor()).as(Files.readString(log)).isEqualTo(DIED);
+		}
+		finally {
+			first.destroyForcibly();
+		}
+		start((customer) -> {
+		});
+		assertThat(executions()).containsExactly("STARTED");
+		assertThat(invoices()).hasSize(40);
+		Awaitility.await().atMost(Duration.ofMinutes(2)).untilAsserted(() -> {
+			bill();
+			assertThat(executions()).containsExactly("FAILED", "COMPLETED");
+		});
+		assertThat(invoices()).isEqualTo(CUSTOMERS);
+	}
+
+	@Test
+	void executionThatIsAliveIsLeftAlone() throws Exception {
+		FutureTask<Void> first = pausedRun();
+		bill();
+		assertThat(executions()).containsExactly("STARTED");
+		this.resumed.complete(null);
+		first.get();
+		assertThat(invoices()).isEqualTo(CUSTOMERS);
+	}
+
+	@Test
+	void executionThatHasLostItsLockCommitsNoFurtherChunk() throws Exception {
+		FutureTask<Void> first = pausedRun();
+		StringRedisTemplate store = this.application.getBean(StringRedisTemplate.class);
+		store.delete(store.keys("*"));
+		try (ConfigurableApplicationContext second = BillingApplication.start(this.port, this.directory, (customer) -> {
+		})) {
+			second.getBean(Billing.class).bill();
+		}
+		this.resumed.complete(null);
+		assertThatExceptionOfType(Exception.class).isThrownBy(first::get);
+		assertThat(invoices()).isEqualTo(CUSTOMERS);
+	}
+
+	@Test
+	void lockOfTheWriterLastsUntilTheChunkCommitsButThatOfAConcurrentProcessorDoesNot() throws Exception {
+		start((customer) -> {
+		});
+		LockOperations locks = this.application.getBean(LockOperations.class);
+		StringRedisTemplate store = this.application.getBean(StringRedisTemplate.class);
+		JobRepository repository = this.application.getBean(JobRepository.class);
+		CompletableFuture<String> heldBeforeCommit = new CompletableFuture<>();
+		Step step = new StepBuilder("locking", repository).<Integer, Integer>chunk(1)
+			.transactionManager(this.application.getBean(PlatformTransactionManager.class))
+			.taskExecutor(new SimpleAsyncTaskExecutor())
+			.reader(new ListItemReader<>(List.of(1)))
+			.processor((item) -> locks.execute(LockSpec.of("processor", item), (lease) -> item))
+			.writer((items) -> {
+				locks.execute(LockSpec.of("writer", 1), (lease) -> items);
+				heldBeforeCommit.complete(String.valueOf(store.keys("*}")));
+			})
+			.build();
+		Job job = new JobBuilder("locking", repository).start(step).build();
+		assertThat(this.application.getBean(JobOperator.class).start(job, new JobParameters()).getStatus())
+			.isEqualTo(BatchStatus.COMPLETED);
+		assertThat(heldBeforeCommit.get()).contains("writer").doesNotContain("processor");
+	}
+
+	private FutureTask<Void> pausedRun() throws Exception {
+		start(onceInTheFifthChunk(() -> {
+			this.paused.complete(null);
+			this.resumed.join();
+		}));
+		FutureTask<Void> run = new FutureTask<>(() -> {
+			bill();
+			return null;
+		});
+		new Thread(run).start();
+		this.paused.get();
+		return run;
+	}
+
+	private static IntConsumer onceInTheFifthChunk(Runnable action) {
+		AtomicBoolean first = new AtomicBoolean(true);
+		return (customer) -> {
+			if (customer == 45 && first.getAndSet(false)) {
+				action.run();
+			}
+		};
+	}
+
+	private void start(IntConsumer beforeInvoice) {
+		this.application = BillingApplication.start(this.port, this.directory, beforeInvoice);
+	}
+
+	private void bill() throws JobExecutionException {
+		this.application.getBean(Billing.class).bill();
+	}
+
+	private List<Integer> invoices() {
+		return this.application.getBean(JdbcTemplate.class)
+			.queryForList("select customer from invoice order by customer", Integer.class);
+	}
+
+	private List<String> executions() {
+		return this.application.getBean(JdbcTemplate.class)
+			.queryForList("select status from batch_job_execution order by job_execution_id", String.class);
+	}
+
+	/**
+	 * Begins the billing, and dies in the middle of a chunk.
+	 */
+	public static final class DyingInstance {
+
+		private DyingInstance() {
+		}
+
+		public static void main(String[] arguments) throws JobExecutionException {
+			try (ConfigurableApplicationContext application = BillingApplication.start(Integer.parseInt(arguments[0]),
+					Path.of(arguments[1]), onceInTheFifthChunk(() -> Runtime.getRuntime().halt(DIED)))) {
+				application.getBean(Billing.class).bill();
+			}
+		}
+
+	}
+
+}

@@ -1,0 +1,19 @@
+package io.distributedlock.recipes.brokers;
+
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+class Ledger {
+
+	static final String INVALID = "invalid";
+
+	final List<String> booked = new CopyOnWriteArrayList<>();
+
+	void book(PaymentEvent event) {
+		if (INVALID.equals(event.id())) {
+			throw new IllegalArgumentException("This payment can never be booked");
+		}
+		this.booked.add(event.id());
+	}
+
+}

@@ -1,0 +1,4 @@
+package io.distributedlock.recipes.brokers;
+
+public record PaymentEvent(String id) {
+}

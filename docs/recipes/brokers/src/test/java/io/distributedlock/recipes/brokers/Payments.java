@@ -1,0 +1,22 @@
+package io.distributedlock.recipes.brokers;
+
+import java.util.function.Consumer;
+
+import io.distributedlock.DistributedLock;
+
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.stereotype.Component;
+
+@Component("pay")
+class Payments implements Consumer<PaymentEvent> {
+
+	@Autowired
+	private Ledger ledger;
+
+	@Override
+	@DistributedLock(name = "message", key = "#event.id", onceFor = "1h")
+	public void accept(PaymentEvent event) {
+		this.ledger.book(event);
+	}
+
+}

@@ -1,0 +1,20 @@
+package io.distributedlock.recipes.brokers;
+
+import org.springframework.amqp.AmqpRejectAndDontRequeueException;
+import org.springframework.amqp.ImmediateRequeueAmqpException;
+import org.springframework.amqp.rabbit.retry.MessageRecoverer;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+
+@Configuration(proxyBeanMethods = false)
+class RabbitErrors {
+
+	@Bean
+	MessageRecoverer recoverer() {
+		return (message, ex) -> {
+			throw Redelivery.isNeeded(ex) ? new ImmediateRequeueAmqpException(ex)
+					: new AmqpRejectAndDontRequeueException(ex);
+		};
+	}
+
+}
