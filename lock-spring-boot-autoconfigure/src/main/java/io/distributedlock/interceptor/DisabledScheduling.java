@@ -28,7 +28,8 @@ final class DisabledScheduling {
 
 	/**
 	 * Log the warning if it applies.
-	 * @param types the types of all beans, as a job may have no schedule of its own
+	 * @param types the types of all beans, because the {@code @Scheduled} method that
+	 * calls a job may be in a bean without locks
 	 */
 	static void report(ListableBeanFactory beanFactory, List<DeclaredLock> locks, Stream<Class<?>> types) {
 		if (beanFactory.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, true, false).length > 0

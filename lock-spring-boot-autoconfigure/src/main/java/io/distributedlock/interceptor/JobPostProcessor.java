@@ -26,7 +26,8 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 /**
  * Carries the {@link Firing} of a job past advice that changes the thread, such as
  * {@code @Async}. Spring puts that advice before all ordered advisors. This
- * post-processor has no order, so it comes after those that do so.
+ * post-processor has no order, so it runs after the one that adds that advice, and can
+ * put its own in front.
  *
  * @since 0.1.0
  * @hidden

@@ -221,7 +221,8 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor implem
 			return beanFactory.getType(name, false);
 		}
 		catch (BeansException | LinkageError ex) {
-			// The bean cannot be created either, and the error appears where it is needed
+			// A bean whose type is unknown cannot be created either, so Spring reports
+			// the error when the bean is needed
 			return null;
 		}
 	}

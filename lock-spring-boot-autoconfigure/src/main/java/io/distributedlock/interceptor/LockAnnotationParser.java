@@ -231,7 +231,8 @@ record LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys,
 			AttributeReader reader) {
 		Method method = target.method();
 		boolean bySchedule = annotation.getString("minHold").equals(DistributedLock.BY_SCHEDULE);
-		// Spring refuses @Scheduled on a method with parameters, such as a tenant
+		// A job with a key needs no @Scheduled, because Spring refuses that annotation on
+		// a method with parameters
 		if ((bySchedule || annotation.getMetaTypes().contains(ScheduledLock.class))
 				&& (JobDefinition.isScheduled(method) || !annotation.getString("key").isEmpty())) {
 			return new JobDefinition(method, (text) -> reader.resolve("schedule", text), this.maxTtl);
@@ -308,7 +309,8 @@ record LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys,
 	}
 
 	/**
-	 * Check a time for which the store must keep a lock without a renewal.
+	 * Refuse a time that is longer than a quorum of nodes keeps a lock without a renewal.
+	 * @param cappedBy the {@code maxHold} to which the time is cut, or null
 	 */
 	private void checkMaxTtl(String attribute, @Nullable Duration time, @Nullable Duration cappedBy,
 			AttributeReader reader) {

@@ -58,7 +58,7 @@ final class LockKeyAotProcessor implements BeanRegistrationAotProcessor {
 			.stream()
 			.filter(KotlinDetector::isInlineClass)
 			.forEach((type) -> hints.registerType(type, MemberCategory.INVOKE_DECLARED_METHODS));
-		// The text of a record is made from its fields
+		// A record in a key needs hints for its fields, from which its text is made
 		key.keyTypes()
 			.stream()
 			.filter(Class::isRecord)

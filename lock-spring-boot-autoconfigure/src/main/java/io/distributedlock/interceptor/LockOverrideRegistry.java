@@ -21,7 +21,8 @@ import org.apache.commons.logging.LogFactory;
  */
 final class LockOverrideRegistry {
 
-	// Applications may have set the level of this logger
+	// The category is not the name of this class, and must stay, because applications may
+	// have set its level
 	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.LockOverrides");
 
 	private final Map<String, LockOverride> byName;
@@ -62,10 +63,10 @@ final class LockOverrideRegistry {
 	}
 
 	/**
-	 * Return the number of permits of the configuration for a lock whose annotation has
-	 * permits. Other locks of that name ignore it, as a number must not let several
-	 * callers into a method that was written for one. Different numbers for one name log
-	 * a warning.
+	 * Return the number of permits for a lock whose annotation has permits. The
+	 * configured number applies only to such locks, because a property must not let
+	 * several callers into a method that was written for one. If two annotations with one
+	 * name end up with different numbers, a warning is logged.
 	 * @param lockName the name of the lock
 	 * @param annotated the number of the annotation
 	 * @return the number of the configuration, or else that of the annotation

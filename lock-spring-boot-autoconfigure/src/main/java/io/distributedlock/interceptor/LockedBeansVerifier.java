@@ -41,8 +41,8 @@ import org.springframework.util.ReflectionUtils;
 /**
  * Checks all beans before the application takes its first call. The proxy creator has
  * checked the annotations of the beans that already exist. This class checks those that
- * are created later. It also finds beans with annotations but without a proxy, and names
- * in the configuration that no lock has, and warns of {@link SelfCalls} and
+ * are created later. It also refuses beans that have annotations but no proxy. It warns
+ * of settings for unknown lock names, and of mistakes such as {@link SelfCalls} and
  * {@link UnnamedLocks}.
  * <p>
  * Beans that do not exist yet are checked by their declared types, and the jobs of Quartz
@@ -75,8 +75,8 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 	}
 
 	/**
-	 * Record the singletons that replace beans before any bean is created, such as the
-	 * mocks of a test.
+	 * Record the singletons that exist before any bean is created, such as the mocks of a
+	 * test. They never get a proxy, so they are checked only by their types.
 	 */
 	@Override
 	public void postProcessBeanFactory(ConfigurableListableBeanFactory beanFactory) {
@@ -141,8 +141,8 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 	}
 
 	/**
-	 * Return whether a class has locks. If it uses types that are not on the classpath,
-	 * this is unknown, but then it cannot be a bean.
+	 * Return whether a class has locks. A class whose methods use types that are not on
+	 * the class path counts as having none, because it cannot be a bean.
 	 */
 	private static boolean hasLocks(Class<?> type, LockedMethodRegistry methods) {
 		try {
@@ -251,7 +251,8 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 
 	/**
 	 * Find methods with an annotation that the proxy does not have, because no interface
-	 * declares them. Only the target itself can call them.
+	 * declares them. Only the bean itself can call such a method, and that call takes no
+	 * lock.
 	 */
 	private static void verifyInterfaces(String name, Object proxy, Class<?> userClass,
 			List<InvalidLockDefinitionException> problems) {

@@ -39,8 +39,9 @@ final class LockedListeners {
 	private static final Log logger = LogFactory.getLog(LockedListeners.class);
 
 	/**
-	 * The annotations of methods whose normal return acknowledges a message. Not
-	 * {@code @EventListener}, which often skips on purpose, to run on one instance only.
+	 * The annotations of methods whose normal return acknowledges a message.
+	 * {@code @EventListener} is not among them, because it often skips on purpose, to run
+	 * on one instance only.
 	 */
 	private static final String MESSAGE_LISTENER = ".*((Kafka|Rabbit|Jms|Sqs|Pulsar|Redis|Stream|ApplicationModule)"
 			+ "(Listener|Handler)|\\bServiceActivator)";
@@ -100,7 +101,8 @@ final class LockedListeners {
 	 * listener may enter a fenced lock that its publisher holds, so there is only a
 	 * warning if other code could take that lock.
 	 * @param takesLocksInCode whether the application uses {@code LockOperations}
-	 * @param independent supplies the knowledge of transactions, or null
+	 * @param independent supplies the bean that knows which methods suspend a
+	 * transaction, or null if the application has no transactions
 	 * @return the listeners that can never run
 	 */
 	static List<InvalidLockDefinitionException> checkFences(List<DeclaredLock> locks, BooleanSupplier takesLocksInCode,
@@ -110,7 +112,7 @@ final class LockedListeners {
 		for (DeclaredLock each : locks) {
 			LockDefinition lock = each.definition();
 			if (lock.spec().isFenced()) {
-				// The default name is that of the method, but such locks share their keys
+				// Locks without a name share their keys, so they count as one name here
 				String name = lock.isUnnamed() ? "" : lock.spec().name();
 				if (runsInCompletedTransaction(each.target(), independent)) {
 					refused.put(each.target().method(), name);
@@ -137,8 +139,9 @@ final class LockedListeners {
 			Supplier<@Nullable IndependentMethods> independent) {
 		MergedAnnotation<?> listener = MergedAnnotations.from(target.method(), SearchStrategy.TYPE_HIERARCHY)
 			.get(TRANSACTION_LISTENER);
-		// Before the commit, a refusal reaches the caller. With fallbackExecution, the
-		// listener also runs without a transaction.
+		// Two kinds of listeners are left alone: with BEFORE_COMMIT, a refusal reaches
+		// the caller, and with fallbackExecution, the listener can also run without a
+		// transaction
 		if (!listener.isPresent() || target.isAsync() || listener.getBoolean("fallbackExecution")
 				|| listener.getValue("phase").orElseThrow().toString().equals("BEFORE_COMMIT")) {
 			return false;

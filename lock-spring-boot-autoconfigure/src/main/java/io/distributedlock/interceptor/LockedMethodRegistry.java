@@ -36,7 +36,8 @@ import org.springframework.util.ReflectionUtils;
  */
 final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 
-	// Applications may have set the level of this logger
+	// The category is not the name of this class, and must stay, because applications may
+	// have set its level
 	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.LockedMethods");
 
 	private final LockAnnotationParser parser;
@@ -109,7 +110,8 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 		catch (InvalidLockDefinitionException ex) {
 			InvalidLockDefinitionException named = new InvalidLockDefinitionException(TargetMethod.namesOf(annotations),
 					ex.getLocation(), ex.getProblem(), ex.getAction(), ex.getCause());
-			// Only a proxy can refuse the calls
+			// Lenient validation needs a proxy that refuses the calls. Without one, the
+			// method would run unlocked, so the start fails.
 			if (this.lenient && proxyable) {
 				return Optional.of(LockedMethod.refusing(named));
 			}

@@ -15,8 +15,8 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
- * Warns of overloads with {@code onceFor} that can have the same lock. A mark has only
- * the name of its method, so the success of one overload refuses the others.
+ * Warns of overloads with {@code onceFor} that can have the same lock. A mark names its
+ * method without the parameter types, so the success of one overload refuses the others.
  */
 final class OnceOverloads {
 

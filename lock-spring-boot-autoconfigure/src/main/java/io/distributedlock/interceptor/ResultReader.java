@@ -54,7 +54,7 @@ final class ResultReader {
 			&& KotlinDetector.isKotlinReflectPresent()
 			&& ClassUtils.isPresent("kotlinx.coroutines.reactor.MonoKt", CLASS_LOADER);
 
-	// Given by name, as they may be missing
+	// These types are given by name, because their libraries may be missing
 	private static final String FLOW = "kotlinx.coroutines.flow.Flow";
 
 	private static final Set<String> PUBLISHERS = Set.of("org.reactivestreams.Publisher",
@@ -71,7 +71,7 @@ final class ResultReader {
 			Enumeration.class, InputStream.class, Reader.class, Future.class };
 
 	/**
-	 * Given by name, as they may be missing.
+	 * The late types of libraries that may be missing.
 	 */
 	private static final Class<?>[] OPTIONAL_LATE_TYPES = Stream
 		.of("kotlin.sequences.Sequence", "kotlin.Lazy", "kotlin.Function",
@@ -83,7 +83,8 @@ final class ResultReader {
 		.toArray(Class<?>[]::new);
 
 	/**
-	 * Enough for types in practice, and a limit for types that contain themselves.
+	 * How deeply type arguments are searched. The limit ends the search in a type that
+	 * contains itself.
 	 */
 	private static final int MAX_DEPTH = 4;
 

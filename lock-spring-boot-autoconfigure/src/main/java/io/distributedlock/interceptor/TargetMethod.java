@@ -37,7 +37,7 @@ import org.springframework.util.ReflectionUtils;
  */
 record TargetMethod(Method invoked, Method method, Class<?> userClass) {
 
-	// Given by name, as they may be missing
+	// These annotations are given by name, because their library may be missing
 	private static final List<String> LIFECYCLE_ANNOTATIONS = List.of("jakarta.annotation.PostConstruct",
 			"jakarta.annotation.PreDestroy");
 
@@ -141,8 +141,8 @@ record TargetMethod(Method invoked, Method method, Class<?> userClass) {
 	}
 
 	/**
-	 * Return the types that inherit a method. A generated class stands for its
-	 * interfaces, but not all of them may inherit the method.
+	 * Return the types that inherit a method. For a generated class, these are those of
+	 * its interfaces that have the method.
 	 */
 	private static Stream<Class<?>> heirs(Method method, Class<?> userClass) {
 		return isGenerated(userClass) ? ClassUtils.getAllInterfacesForClassAsSet(userClass)

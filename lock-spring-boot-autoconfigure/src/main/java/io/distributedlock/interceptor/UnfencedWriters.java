@@ -26,7 +26,7 @@ final class UnfencedWriters {
 
 	private static final Log logger = LogFactory.getLog(UnfencedWriters.class);
 
-	// Given by name, as it may be missing
+	// The annotation is given by name, because its library may be missing
 	private static final String TRANSACTIONAL = "org.springframework.transaction.annotation.Transactional";
 
 	private UnfencedWriters() {
@@ -53,7 +53,8 @@ final class UnfencedWriters {
 	}
 
 	/**
-	 * Locks without a name are taken to be the same only if their keys are written alike.
+	 * Return the texts by which a lock is matched with others: its name, or else its key
+	 * expressions. So locks without a name match only if their keys are written alike.
 	 */
 	private static Stream<String> names(LockDefinition lock, Method method) {
 		LockKeyExpression key = lock.key();

@@ -68,7 +68,8 @@ final class UnnamedLocks {
 	}
 
 	/**
-	 * Choose a method, the same at each start.
+	 * Choose one of two methods as the example in the warning, so that each start logs
+	 * the same text.
 	 */
 	private static Method first(Method one, Method other) {
 		return (Comparator.comparing(LockedMethod::describe).compare(one, other) <= 0) ? one : other;
@@ -76,7 +77,8 @@ final class UnnamedLocks {
 
 	private static void warn(Collection<Map<String, Method>> classes) {
 		Map<String, Method> examples = new TreeMap<>();
-		// Classes with few keys come last and win, so that the examples name several
+		// If classes share an expression, the one with the fewest keys gives the example.
+		// That way, the examples come from several classes.
 		classes.stream().sorted(Comparator.comparingInt((keys) -> -keys.size())).forEach(examples::putAll);
 		List<String> listed = examples.entrySet()
 			.stream()

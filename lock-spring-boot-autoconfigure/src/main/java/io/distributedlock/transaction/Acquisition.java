@@ -27,21 +27,22 @@ record Acquisition(Collection<LockSpec> specs, @Nullable MethodInvocation call) 
 	private static final int MAX_ELEMENTS = 100;
 
 	/**
-	 * Return the arguments of the call, with the first elements of containers in place of
-	 * them.
+	 * Return the arguments of the call, {@linkplain #unpack unpacked}.
 	 */
 	List<Object> arguments() {
 		return (this.call != null) ? unpack(Arrays.asList(this.call.getArguments())) : List.of();
 	}
 
 	/**
-	 * Return objects, with the first elements of containers in place of them.
+	 * Replace each array, list, set or {@code Optional} by its first elements, and leave
+	 * out nulls.
 	 */
 	static List<Object> unpack(List<? extends @Nullable Object> objects) {
 		List<Object> unpacked = new ArrayList<>();
 		for (Object each : objects) {
 			Object value = (each instanceof Object[] array) ? Arrays.asList(array) : ObjectUtils.unwrapOptional(each);
-			// Other collections may load their elements lazily
+			// Only collections that are known to be in memory are read. Others, such as
+			// Hibernate's, may load their elements lazily.
 			if (value instanceof Collection<?> elements
 					&& (value instanceof RandomAccess || value instanceof HashSet<?>)) {
 				elements.stream().limit(MAX_ELEMENTS).filter(Objects::nonNull).forEach(unpacked::add);

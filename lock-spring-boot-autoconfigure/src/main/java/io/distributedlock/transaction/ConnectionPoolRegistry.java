@@ -34,7 +34,8 @@ import org.springframework.transaction.TransactionExecutionListener;
  */
 final class ConnectionPoolRegistry {
 
-	// Applications may have set the level of this logger
+	// The category is not the name of this class, and must stay, because applications may
+	// have set its level
 	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.ConnectionPools");
 
 	private final Map<HikariDataSource, HikariConnections> pools = new ConcurrentHashMap<>();
@@ -62,7 +63,8 @@ final class ConnectionPoolRegistry {
 
 	private static @Nullable HikariDataSource unwrap(DataSource source) {
 		try {
-			// Behind these, a transaction may have no connection, or one of another pool
+			// Lazy and routing data sources are not watched, because their transactions
+			// may have no connection, or one of another pool
 			if (source.isWrapperFor(LazyConnectionDataSourceProxy.class)
 					|| source.isWrapperFor(AbstractRoutingDataSource.class)) {
 				return null;
@@ -87,8 +89,8 @@ final class ConnectionPoolRegistry {
 	}
 
 	/**
-	 * Return what the current thread has from a pool; of several, preferably an exhausted
-	 * one.
+	 * Return the connections that the current thread has from one pool. If it uses
+	 * several pools, an exhausted one is preferred.
 	 * @param transactional whether the thread has the resources of a transaction
 	 */
 	@Nullable HeldConnection held(boolean transactional) {
@@ -126,7 +128,8 @@ final class ConnectionPoolRegistry {
 	private List<Object> holders(Map<Object, Object> resources, HikariConnections pool) {
 		List<Object> holders = new ArrayList<>();
 		resources.forEach((resource, key) -> {
-			// JPA also binds a holder, whose handle may have no connection yet
+			// Only the holder of a JDBC transaction proves a connection. JPA's holder may
+			// have none yet, so its session is asked instead.
 			Object source = (resource instanceof ConnectionHolder holder
 					&& holder.getConnectionHandle() instanceof SimpleConnectionHandle) ? key
 							: (ThreadResources.HIBERNATE_PRESENT ? Jpa.connectedSource(key, resource) : null);

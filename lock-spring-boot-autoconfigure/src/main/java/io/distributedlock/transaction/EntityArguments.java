@@ -33,7 +33,7 @@ final class EntityArguments {
 	@Nullable Class<?> detachedType(Object argument, List<EntityManager> entityManagers) {
 		Optional<Mapping> known = this.mappings.get(argument.getClass());
 		if (known == null) {
-			// Not inside the map's lock, as this may create beans
+			// The lookup may create beans, so it must not run inside the map's lock
 			known = findMapping(argument.getClass());
 			this.mappings.put(argument.getClass(), known);
 		}

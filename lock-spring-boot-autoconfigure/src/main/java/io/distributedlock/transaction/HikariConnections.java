@@ -38,7 +38,8 @@ final class HikariConnections implements ConnectionPool {
 	private final Map<Thread, Begin> beginning = new ConcurrentHashMap<>();
 
 	/**
-	 * The holders that are about to begin, and until when each is expected.
+	 * The holders of locks that are about to begin a transaction, each with the time
+	 * until which a connection is kept free for it.
 	 */
 	private final Map<Thread, Long> reservations = new ConcurrentHashMap<>();
 
@@ -84,7 +85,8 @@ final class HikariConnections implements ConnectionPool {
 	}
 
 	private int available() {
-		// In this order, a thread that gets its connection meanwhile is not missed
+		// Requests are counted before unused connections, so that a thread that gets its
+		// connection in between is not missed
 		int requested = Math.max(this.beginning.size(), queued());
 		return unused() - requested;
 	}
@@ -102,7 +104,8 @@ final class HikariConnections implements ConnectionPool {
 	@Override
 	public boolean isSpareContested() {
 		long ordinary = this.beginning.values().stream().filter((begin) -> !begin.urgent()).count();
-		// One is the holder that the spare connection is for
+		// One queued thread is no rival: the holder for which the spare connection is
+		// kept
 		return unused() <= 0 && queued() > ordinary + (this.reservations.containsKey(Thread.currentThread()) ? 0 : 1);
 	}
 
@@ -122,7 +125,8 @@ final class HikariConnections implements ConnectionPool {
 
 	@Override
 	public boolean isAwaitedBy(Thread thread) {
-		// The stack does not tell for which pool the thread waits
+		// The stack shows only that the thread waits for some pool. It is this pool if
+		// the thread begins a transaction here, or if no other pool has a queue.
 		return thread.getState() == Thread.State.TIMED_WAITING
 				&& (this.beginning.containsKey(thread)
 						|| this.all.stream().allMatch((pool) -> pool.equals(this) || pool.queued() == 0))
@@ -166,8 +170,8 @@ final class HikariConnections implements ConnectionPool {
 	 */
 	void beforeBegin(String name, int connections, boolean locked) {
 		Begin begin = new Begin(name, connections, locked, System.nanoTime());
-		// First, so that either a new holder sees this thread, or this thread its
-		// reservation
+		// The thread is recorded before it looks at the reservations. So either a new
+		// holder sees this thread, or this thread sees the holder's reservation.
 		this.beginning.put(Thread.currentThread(), begin);
 		if (begin.urgent() || isUnrelated(begin) || !(this.queue.isLocked() || isSpareWanted())) {
 			return;
@@ -190,7 +194,8 @@ final class HikariConnections implements ConnectionPool {
 	}
 
 	private void awaitSurplus(Begin begin) throws InterruptedException {
-		// If another listener fails, the end of a begin is never reported
+		// Forget threads that began too long ago to be still waiting. If another listener
+		// throws an exception, afterBegin is never called for them.
 		long oldest = begin.since() - MAX_DELAY - TimeUnit.MILLISECONDS.toNanos(this.source.getConnectionTimeout());
 		this.beginning.values().removeIf((other) -> other.since() - oldest < 0);
 		while (isSpareWanted() && isLastConnection() && !isSpareContested()

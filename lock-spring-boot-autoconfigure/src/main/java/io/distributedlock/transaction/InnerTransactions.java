@@ -43,12 +43,14 @@ final class InnerTransactions implements InnerScopes {
 	private static final Duration CHECK_INTERVAL = Duration.ofMillis(5);
 
 	/**
-	 * A transaction that is cancelled while it begins may never complete.
+	 * How long a release waits for open transactions. It needs a limit, because a
+	 * transaction that is cancelled while it begins may never complete.
 	 */
 	private static final Duration MAX_WAIT = Duration.ofSeconds(30);
 
 	/**
-	 * Weak, as a long subscription may run any number of transactions.
+	 * The transactions that have begun under the locks. The set is weak, because a long
+	 * subscription may run any number of them.
 	 */
 	private final Set<TransactionContext> begun = Collections.newSetFromMap(new WeakHashMap<>(2));
 
@@ -137,7 +139,8 @@ final class InnerTransactions implements InnerScopes {
 	}
 
 	/**
-	 * Check a state of a transaction until it is over. Spring sends no signal then.
+	 * Poll a state of a transaction, and emit once it is false. Spring has no callback
+	 * for that moment.
 	 */
 	static Mono<Long> whenFalse(BooleanSupplier state, Duration interval) {
 		return Flux.interval(interval).onBackpressureDrop().filter((tick) -> !state.getAsBoolean()).next();

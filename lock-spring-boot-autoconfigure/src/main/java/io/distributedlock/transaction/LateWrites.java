@@ -51,7 +51,8 @@ final class LateWrites {
 			if (own.isReadOnly() || this.ownTransactions.isDeclaredIndependent(call)) {
 				return null;
 			}
-			// With another transaction manager, the method begins its own transaction
+			// The write is not late if the method has begun its own transaction, as it
+			// does with another transaction manager
 			String name = this.ownTransactions.transactionName(call);
 			wrote = () -> name == null || !completed.wasFollowedBy(name);
 		}
@@ -60,7 +61,8 @@ final class LateWrites {
 			return null;
 		}
 		else if (this.changedEntities.getAsBoolean()) {
-			// The changes are those of the caller
+			// The caller has left changed entities, so a change proves nothing about the
+			// locked code
 			return null;
 		}
 		else {
@@ -73,7 +75,8 @@ final class LateWrites {
 		};
 		LockedSection section = LockedSection.current();
 		if (section != null && call != null) {
-			// A refused duplicate releases its locks, too, but its method has not run
+			// Check when the method returns, and not at the release: a refused duplicate
+			// releases its locks, too, although its method has not run
 			section.addResultCheck(check);
 			return null;
 		}

@@ -61,7 +61,8 @@ final class LazyFenceRegistry {
 	}
 
 	/**
-	 * Without synchronization, a lock could end before the commit of its transaction.
+	 * Return whether a transaction manager tells the fence of its commits. It must also
+	 * have transaction synchronization, or a lock could be released before the commit.
 	 */
 	private boolean reportsCommits(Object bean) {
 		return bean instanceof AbstractPlatformTransactionManager manager

@@ -62,7 +62,8 @@ final class PersistenceContexts {
 	void beforeWait(Predicate<DataSource> guarded) {
 		if (this.settings.reloadEntities()) {
 			ofHibernate().forEach((context, source) -> {
-				// The next connection of a router may lead to another database
+				// A routing data source keeps its connection, because the next one may
+				// lead to another database
 				if (source == null || !(guarded.test(source) || isRouter(source))) {
 					context.returnConnectionOfEarlierLock();
 				}
@@ -90,7 +91,8 @@ final class PersistenceContexts {
 		for (Object argument : acquisition.arguments()) {
 			Class<?> type = this.arguments.detachedType(argument, entityManagers);
 			if (type != null) {
-				// Never refused: a new entity with an assigned id looks the same
+				// This only warns, because a new entity with an assigned id looks like a
+				// detached one
 				this.reports.reportWithoutRefusing(acquisition,
 						("an argument is a detached entity of type %s, which cannot be reloaded. "
 								+ "Unless it is new, pass its id, and read it inside the lock.")

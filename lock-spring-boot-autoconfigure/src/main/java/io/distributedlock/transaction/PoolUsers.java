@@ -16,13 +16,14 @@ import org.springframework.transaction.TransactionExecution;
  * the holder of a lock. If so, it does not have to keep another one free.
  * <p>
  * A transaction is <em>unrelated</em> if it begins outside any lock, and no transaction
- * of its name has ever waited for one. If that turns out to be wrong, the stall is ended
- * instead of prevented.
+ * of its name has ever waited for one. If it waits for a lock after all, the pool may
+ * stall, and the library then ends that stall.
  */
 final class PoolUsers {
 
 	/**
-	 * An older transaction may be a batch job that keeps its connection for minutes.
+	 * Up to this age, a transaction is expected to end soon. An older one may be a batch
+	 * job that keeps its connection for minutes.
 	 */
 	private static final long SHORT_TRANSACTION = Duration.ofMillis(100).toNanos();
 
@@ -63,12 +64,14 @@ final class PoolUsers {
 		else {
 			outer = this.open.get(thread);
 		}
-		// Otherwise it uses the connection of open-in-view, and will not return it
+		// If the thread had a connection but no transaction, this one uses the connection
+		// of open-in-view, and will not return it
 		boolean ownConnection = connections == 0 || outer != null;
 		this.open.put(thread,
 				new Open(transaction, locked && ownConnection, !locked && connections == 0, System.nanoTime(), outer));
 		if (this.open.size() > poolSize) {
-			// If another listener fails, ended is not called
+			// Remove completed transactions whose end was not reported, which happens if
+			// another listener throws an exception
 			this.open.values().removeIf((each) -> each.transaction().isCompleted());
 		}
 	}

@@ -24,8 +24,8 @@ abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
 
 			@Override
 			Mono<Void> completed(boolean committed) {
-				// The future may complete on a thread that must not run code of the
-				// application
+				// The transaction continues on another thread, because the future may
+				// complete on one that must not run code of the application
 				return Mono.fromFuture(() -> call.callerCompleted(committed), true)
 					.publishOn(Schedulers.boundedElastic());
 			}
@@ -34,8 +34,8 @@ abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
 	}
 
 	/**
-	 * Watch the transaction that spans a call. It is added to those inside it, too, and
-	 * ignores them.
+	 * Watch the transaction that spans a call. The synchronization is also added to
+	 * nested transactions, and ignores their ends.
 	 */
 	static TransactionSynchronization inside(OnceCall call) {
 		return new Inside(call);

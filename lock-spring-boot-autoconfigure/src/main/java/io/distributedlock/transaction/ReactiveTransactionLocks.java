@@ -106,8 +106,9 @@ final class ReactiveTransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
-	 * Register the release behind all other synchronizations. Spring completes none of
-	 * them if one fails after the commit, so the transaction is watched, too.
+	 * Register the release behind all other synchronizations. If one of them fails after
+	 * the commit, Spring skips the release. So a timer also releases the locks once the
+	 * transaction has ended.
 	 */
 	@Override
 	public Mono<Void> beforeCompletion() {

@@ -87,8 +87,9 @@ final class StaleReadCheck {
 
 	/**
 	 * Return whether a transaction that is not one of JDBC or R2DBC reads from a
-	 * snapshot, as all those of MongoDB do. They are never refused, because applications
-	 * that have asked for refusals run with them.
+	 * snapshot, as all those of MongoDB do. A lock in such a transaction only causes a
+	 * warning, because a refusal would break applications that already run with
+	 * {@code stale-reads=fail}.
 	 */
 	private static boolean hasOtherSnapshot(Map<Object, Object> resources, @Nullable Integer isolation) {
 		return isSnapshot(isolation) || resources.values()
@@ -134,8 +135,9 @@ final class StaleReadCheck {
 	}
 
 	/**
-	 * Without auto-commit, the first query begins a transaction, and the next transaction
-	 * of the thread continues it.
+	 * Return whether a connection commits each statement. If it does not, its first query
+	 * begins a database transaction, whose snapshot lasts into the next transaction of
+	 * the thread.
 	 */
 	private static boolean hasAutoCommit(Connection connection) {
 		try {
@@ -162,8 +164,8 @@ final class StaleReadCheck {
 
 	/**
 	 * Return whether a resource holds a connection of R2DBC that reads from a snapshot.
-	 * Drivers know this without asking the database. Uses names only, as R2DBC may be
-	 * missing.
+	 * Drivers know this without asking the database. The property is read by its name,
+	 * because R2DBC may be missing.
 	 */
 	private static boolean hasSnapshotOfR2dbc(Object resource) {
 		try {
@@ -213,7 +215,8 @@ final class StaleReadCheck {
 	}
 
 	/**
-	 * Sessions of MyBatis. Loaded only if MyBatis is present.
+	 * Finds the sessions of MyBatis that cache the results of queries. Loaded only if
+	 * MyBatis is present.
 	 */
 	private static final class MyBatisSessions {
 

@@ -14,7 +14,8 @@ import org.springframework.transaction.IllegalTransactionStateException;
  */
 final class StaleReadReports {
 
-	// Applications configure the warning under this category
+	// The category is not the name of this class, and must stay, because applications may
+	// have set its level
 	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.StaleReadCheck");
 
 	/**

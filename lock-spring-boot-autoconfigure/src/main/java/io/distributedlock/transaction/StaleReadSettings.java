@@ -7,8 +7,9 @@ import io.distributedlock.InternalApi;
  *
  * @param reloadEntities whether to refresh the entities that a call names or its code
  * reads again
- * @param guardUpdates whether locked code fails if its change to another entity would
- * undo that of another writer. Needs {@code reloadEntities}
+ * @param guardUpdates whether locked code fails if it changes an entity that was not
+ * refreshed, and the write would undo another writer's change. Needs
+ * {@code reloadEntities}
  * @param refuse whether to refuse a lock, instead of logging a warning, if old data
  * remains
  * @param ownPersistenceContext whether a method that is called outside a transaction

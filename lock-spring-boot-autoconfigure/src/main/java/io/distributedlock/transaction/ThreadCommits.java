@@ -59,7 +59,8 @@ final class ThreadCommits {
 		if (watch != null && watch.own == null && transaction instanceof TransactionStatus
 				&& transaction.getTransactionName().equals(watch.ownName)) {
 			watch.own = transaction;
-			// With several transaction managers, only this shows that it is independent
+			// With several transaction managers, a REQUIRES_NEW method is known to be
+			// independent only once its own transaction has begun
 			watch.joined &= !watch.requiresNew;
 		}
 	}

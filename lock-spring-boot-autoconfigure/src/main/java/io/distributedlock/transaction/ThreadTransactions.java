@@ -124,9 +124,9 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 	}
 
 	/**
-	 * Proceed inside a transaction. If the transaction keeps locks and cannot get another
-	 * one, a second transaction may have taken the same locks in a different order. Then
-	 * each waits for the other.
+	 * Proceed inside a transaction, and warn of a possible deadlock. If the transaction
+	 * keeps locks and cannot get another one, a second transaction may have taken the
+	 * same locks in a different order. Then each waits for the other.
 	 */
 	private @Nullable Object proceedInside(TransactionLocks locks, MethodInvocation invocation) throws Throwable {
 		try {
@@ -151,11 +151,13 @@ public final class ThreadTransactions implements TransactionHooks, ThreadConnect
 		State state = TransactionLocks.state();
 		boolean independent = isIndependent(state);
 		if (state == State.OPEN) {
-			// The fallback of an independent call runs in the transaction of the caller
+			// Each lock sets the flag anew, because the fallback of an independent call
+			// runs in the transaction of the caller, which must keep the locks that the
+			// fallback takes
 			TransactionLocks.current().setIndependentCall(independent);
 		}
 		if (spec.isFenced()) {
-			// Refuses the call before it waits
+			// A lock that cannot be fenced here is refused before the caller waits for it
 			this.fences.forLock(spec.key(), independent);
 		}
 		if (ThreadResources.all().isEmpty()) {

@@ -29,7 +29,8 @@ record TransactionListener(Object manager, LazyFenceRegistry fences) implements 
 			TransactionLocks.begun(transaction);
 		}
 		if (beginFailure == null && TransactionLocks.isOpen()) {
-			// A reactive transaction may begin on a thread that has a blocking one
+			// Only a blocking transaction is the thread's own. A reactive one may begin
+			// on a thread that has a blocking one.
 			boolean ofThread = transaction instanceof TransactionStatus && transaction.isNewTransaction();
 			TransactionLocks.current(this.manager, ofThread ? transaction : null);
 			FenceRegistry registry = this.fences.ifUsed();
@@ -58,7 +59,8 @@ record TransactionListener(Object manager, LazyFenceRegistry fences) implements 
 		RuntimeException refusal = takeRefusal(transaction);
 		completed(transaction, false);
 		if (refusal != null && rollbackFailure == null) {
-			// After the exception, Spring calls no further listener
+			// Spring calls no further listener once this one has thrown, so they are
+			// called here first
 			((ConfigurableTransactionManager) this.manager).getTransactionExecutionListeners()
 				.stream()
 				.dropWhile((listener) -> !equals(listener))

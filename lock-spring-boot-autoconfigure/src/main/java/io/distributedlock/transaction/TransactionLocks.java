@@ -53,7 +53,8 @@ final class TransactionLocks implements TransactionSynchronization {
 	private final @Nullable TransactionExecution execution;
 
 	/**
-	 * The synchronization whose completion counts.
+	 * The synchronization that was registered last. It releases the locks, unless the
+	 * listener of the manager does.
 	 */
 	private TransactionSynchronization last = this;
 
@@ -62,7 +63,8 @@ final class TransactionLocks implements TransactionSynchronization {
 	private final List<EndAction> actions = new ArrayList<>();
 
 	/**
-	 * How many actions came before each savepoint. An unknown one is older than all.
+	 * How many actions were registered before each savepoint. A savepoint without an
+	 * entry is older than all actions.
 	 */
 	private final IdentityHashMap<Object, Integer> savepoints = new IdentityHashMap<>(2);
 
@@ -95,8 +97,9 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
-	 * If a listener of a completed transaction runs another one, Spring clears its flags,
-	 * and then binds the resources of the completed transaction again.
+	 * Return whether the thread still has a resource of a transaction. This can be the
+	 * only sign of a completed transaction: if its listener runs another one, Spring
+	 * clears the thread's flags, and then binds the old resources again.
 	 */
 	private static boolean hasResourceOfTransaction() {
 		for (Object resource : ThreadResources.all().values()) {
@@ -132,7 +135,8 @@ final class TransactionLocks implements TransactionSynchronization {
 	static @Nullable TransactionLocks completed() {
 		for (Object resource : ThreadResources.all().values()) {
 			if (resource instanceof TransactionLocks locks) {
-				// The thread may have suspended it, with or without a new transaction
+				// Code cannot join the completed transaction while the thread has
+				// suspended it, with or without a new transaction
 				boolean suspended = state() == State.EMPTY
 						|| (isOpen() && current().execution != null && current().laterTransactions == null);
 				return suspended ? null : locks;
@@ -275,7 +279,8 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
-	 * Comes first, so that the completion is known to all other synchronizations.
+	 * This synchronization runs first, so that locked code in all others finds the
+	 * transaction marked as completed.
 	 */
 	@Override
 	public int getOrder() {
@@ -315,7 +320,7 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	@Override
 	public void beforeCommit(boolean readOnly) {
-		// A failure in this phase may skip the next one
+		// Spring skips beforeCompletion after a TransactionException in this phase
 		moveToEnd();
 	}
 
@@ -339,7 +344,8 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	@Override
 	public void afterCompletion(int status) {
-		// After some failures, the manager does not tell its listeners
+		// With an unknown status, the manager may not call its listeners, so the release
+		// must not wait for them
 		if (status != STATUS_UNKNOWN) {
 			awaitListeners();
 		}
@@ -447,7 +453,8 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
-	 * Follows all synchronizations that were registered before it.
+	 * Releases the locks. It is registered as late as possible, so that it runs after the
+	 * other synchronizations.
 	 */
 	private final class End implements TransactionSynchronization {
 

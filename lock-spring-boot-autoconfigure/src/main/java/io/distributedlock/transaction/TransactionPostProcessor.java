@@ -55,7 +55,7 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 	}
 
 	/**
-	 * Processes beans before they get proxies, which may hide their types.
+	 * Connect a bean before it gets a proxy, which may hide its type.
 	 */
 	@Override
 	public Object postProcessBeforeInitialization(Object bean, String beanName) {
@@ -63,7 +63,8 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 	}
 
 	/**
-	 * Processes the objects that factory beans create.
+	 * Check and watch a transaction manager, which is fully configured by now. Also
+	 * connect the product of a {@code FactoryBean}, which gets only this callback.
 	 */
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {

@@ -17,7 +17,8 @@ enum Database {
 	POSTGRESQL("postgresql", "cast(extract(epoch from now()) as bigint)", "for share"),
 
 	/**
-	 * Unlike {@code for update}, this lock is allowed in a read-only transaction.
+	 * MySQL locks the row in share mode, because it refuses {@code for update} in a
+	 * read-only transaction.
 	 */
 	MYSQL("mysql", "unix_timestamp()", "lock in share mode"),
 
@@ -83,13 +84,13 @@ enum Database {
 			case H2 -> ("merge into %s fence using (%s for update skip locked) unused "
 					+ "on fence.lock_id = unused.lock_id when matched then delete")
 				.formatted(table, query);
-			// The statistics know least about the oldest rows, so the planner gets no
-			// choice. The settings end with the auto-commit.
+			// The settings force PostgreSQL to use the index, because its statistics are
+			// poor for the oldest rows. They end with the auto-commit.
 			case POSTGRESQL ->
 				("select set_config('enable_seqscan', 'off', true), " + "set_config('enable_sort', 'off', true); "
 						+ "delete from %s where lock_id = any(array(%s for update skip locked))")
 					.formatted(table, query);
-			// The comments hide the clause from versions that do not have it
+			// The SQL comment hides "skip locked" from versions that do not have it
 			case MYSQL,
 					MARIADB ->
 				("delete fence from (%s for update /*%s skip locked */) unused "

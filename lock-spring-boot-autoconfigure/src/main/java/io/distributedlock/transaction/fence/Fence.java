@@ -18,8 +18,8 @@ import org.aopalliance.intercept.MethodInvocation;
  * {@code distributed_lock_fence} that must name this holder at each commit.
  *
  * @param key the whole key of the lock
- * @param id the primary key of its row. A hash, so that neither the length of the key nor
- * the collation of the column matters
+ * @param id the primary key of its row. It is a hash, so that neither the length of the
+ * key nor the collation of the column matters
  * @param holder a random number that identifies this holder. Fencing tokens do not, as
  * they can repeat after the store has lost its data
  * @param token the fencing token
@@ -41,7 +41,8 @@ record Fence(String key, String id, long holder, long token, BooleanSupplier app
 	}
 
 	private static String hash(String text) {
-		// A charset would replace all unpaired surrogates with the same byte
+		// The chars are hashed as they are, because a charset would turn all unpaired
+		// surrogates into the same byte
 		ByteBuffer bytes = ByteBuffer.allocate(2 * text.length());
 		bytes.asCharBuffer().put(text);
 		return HexFormat.of().formatHex(Hashes.sha256(bytes.array()));

@@ -41,7 +41,8 @@ import org.springframework.util.ClassUtils;
 @InternalApi
 public final class FenceRegistry {
 
-	// Applications may have set the level of this logger
+	// The category is not the name of this class, and must stay, because applications may
+	// have set its level
 	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.fence.Fences");
 
 	private static final String PROPERTY = "'distributed-lock.fence.transaction-managers'";
@@ -146,8 +147,10 @@ public final class FenceRegistry {
 	}
 
 	/**
-	 * Statements outside a transaction cannot be seen, so their only sign is locked code
-	 * that ends without having begun one in which it could write.
+	 * Make sure that locked code that has begun no writable transaction is reported at
+	 * its end. That is the only sign of writes with auto-commit, which the fence cannot
+	 * check.
+	 * @return the check to run at the release, or null if it runs when the code returns
 	 */
 	private @Nullable Runnable requireTransaction(OfThread thread, LockLease lease, boolean readOnly) {
 		int before = thread.transactions.get();
@@ -167,7 +170,7 @@ public final class FenceRegistry {
 								+ "TransactionTemplate on each path through the lock.");
 			}
 			else {
-				// A release must not throw an exception
+				// This check runs in the release, which must not throw an exception
 				warnOfRelease(lease);
 			}
 		};
@@ -179,7 +182,8 @@ public final class FenceRegistry {
 	}
 
 	/**
-	 * Only warns, as the code may have found nothing to write.
+	 * Warn of code that has run only read-only transactions. It is not refused, because
+	 * it may have found nothing to write.
 	 */
 	private void warnOfReadOnlyTransactions(LockLease lease) {
 		if (this.warnings.isFirst("read-only " + lease.name())) {

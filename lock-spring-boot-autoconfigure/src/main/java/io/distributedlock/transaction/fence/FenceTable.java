@@ -28,7 +28,8 @@ final class FenceTable {
 	private static final int MAX_ATTEMPTS = 8;
 
 	/**
-	 * Only inserts make the table grow, so they also clean it, and faster than it grows.
+	 * One in so many inserts also deletes unused rows. Only inserts make the table grow,
+	 * and a cleanup can delete more rows than they have added.
 	 */
 	private static final int INSERTS_PER_CLEANUP = 32;
 
@@ -137,7 +138,8 @@ final class FenceTable {
 			statement.execute();
 		}
 		catch (SQLException ex) {
-			// Other failures, such as a missing privilege, would let the table grow
+			// Only a conflict or timeout is ignored. A lasting failure, such as a missing
+			// privilege, would let the table grow unnoticed.
 			if (!Database.isConflict(ex) && !Database.isTimeout(ex)) {
 				throw ex;
 			}
@@ -156,7 +158,7 @@ final class FenceTable {
 		}
 		catch (ScriptException ex) {
 			try {
-				// Another caller may have been faster
+				// The failure is harmless if another caller has just created the table
 				query(connection, "select 1 from " + NAME + " where 1 = 0");
 			}
 			catch (SQLException stillMissing) {
@@ -178,11 +180,11 @@ final class FenceTable {
 
 	/**
 	 * Return what the database allows a transaction that was declared read-only.
-	 * PostgreSQL may refuse its writes, and then its row locks, too. The others are asked
-	 * only whether they are a replica.
+	 * PostgreSQL may refuse its writes, and then its row locks, too. MySQL and MariaDB
+	 * are asked only whether they are a replica.
 	 */
 	Access access(Connection connection) throws SQLException {
-		// A row means that writes are refused, and its value whether this is a replica
+		// The query returns a row if writes are refused. Its value is 1 on a replica.
 		Long replica = switch (this.database) {
 			case H2 -> null;
 			case POSTGRESQL -> query(connection,
@@ -202,7 +204,8 @@ final class FenceTable {
 
 	/**
 	 * Lock the row of a holder until the end of the connection's transaction.
-	 * @param mayWrite whether the transaction may keep the row from being cleaned up
+	 * @param mayWrite whether the transaction may update the time of last use, which
+	 * keeps the row from being cleaned up
 	 * @return false if the row is missing or names another holder
 	 */
 	boolean check(Connection connection, Fence fence, boolean mayWrite) throws SQLException {
@@ -215,8 +218,9 @@ final class FenceTable {
 					fence.id(), fence.holder());
 		}
 		catch (SQLException ex) {
-			// The row has changed since the snapshot. PostgreSQL has the same state for
-			// conflicts over the application's data. Either way, nothing is committed.
+			// A conflict means that the row has changed since the snapshot. PostgreSQL
+			// reports conflicts over the application's data with the same SQL state, so
+			// those are told apart by their message. Either way, nothing is committed.
 			if (Database.isConflict(ex) && !String.valueOf(ex.getMessage()).contains("read/write dependencies")) {
 				return false;
 			}
@@ -246,7 +250,8 @@ final class FenceTable {
 	}
 
 	private void prepare(PreparedStatement statement, Object... arguments) throws SQLException {
-		// H2 would keep the timeout for the whole session, and has a short one for locks
+		// H2 gets no query timeout, because it would keep it for the whole session. Its
+		// own timeout for locks is short.
 		if (this.database != Database.H2) {
 			statement.setQueryTimeout(Math.toIntExact(2 * this.timeout));
 		}

@@ -75,7 +75,8 @@ final class FencedSource {
 	 */
 	boolean hasTransaction(String key, boolean transactional) {
 		try {
-			// Another manager can hide the transaction from Spring's flag
+			// Spring's flag can be false inside a call of another transaction manager, so
+			// a connection without auto-commit counts, too
 			return ThreadResources.get(this.source) instanceof ConnectionHolder holder && (transactional
 					|| (holder.getConnectionHandle() != null && !holder.getConnection().getAutoCommit()));
 		}
@@ -85,8 +86,9 @@ final class FencedSource {
 	}
 
 	void announce(Fence fence, LockLease lease) {
-		// A request that waited for a second connection could stall the pool. But the
-		// connection of a transaction is not idle, even after its commit.
+		// Use the idle connection of open-in-view, because waiting for a second one could
+		// stall the pool. The connection of a transaction is never used, not even after
+		// its commit.
 		Connection ofRequest = (ThreadResources.HIBERNATE_PRESENT && ThreadResources.get(this.source) == null)
 				? Jpa.idleConnection(this.manager) : null;
 		try {
@@ -105,7 +107,8 @@ final class FencedSource {
 
 	private void announce(Connection connection, Fence fence, LockLease lease) throws SQLException {
 		long start = System.nanoTime();
-		// With a separate commit, a pause could keep the row locked
+		// The announcement uses auto-commit, because a pause before a separate commit
+		// would keep the row locked
 		boolean autoCommit = connection.getAutoCommit();
 		connection.setAutoCommit(true);
 		try {
@@ -145,8 +148,8 @@ final class FencedSource {
 		if (ThreadResources.get(this.source) == null) {
 			throw failure(key, new SQLException("The transaction has no JDBC connection. Set a JpaDialect."));
 		}
-		// The rows must not be locked during the flush, which runs code of the
-		// application
+		// The check locks the rows of the fence, so it comes after the flush, which runs
+		// code of the application
 		HibernateContext context = ThreadResources.HIBERNATE_PRESENT ? Jpa.context(this.manager) : null;
 		if (context != null) {
 			context.afterFlushOfCommit(() -> {
@@ -172,7 +175,8 @@ final class FencedSource {
 		Connection connection = DataSourceUtils.getConnection(this.source);
 		try {
 			FenceTable table = table(connection);
-			// Not every driver enforces read-only, so the declaration alone is not enough
+			// A read-only transaction is checked, too, unless the database refuses its
+			// writes. Not every driver enforces the declaration.
 			if (transaction.isReadOnly()) {
 				Access access = isRoutedElsewhere(connection, fences) ? Access.REPLICA : table.access(connection);
 				if (access == Access.REPLICA) {

@@ -61,7 +61,8 @@ record StallLimit(Database database, long seconds) {
 	}
 
 	/**
-	 * Runs before the callbacks of the application, which may use the connection again.
+	 * Restores MariaDB's own timeout after the transaction. It runs before the callbacks
+	 * of the application, which may use the connection again.
 	 */
 	private record Reset(Connection connection) implements TransactionSynchronization, PriorityOrdered {
 
