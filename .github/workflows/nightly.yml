@@ -16,7 +16,7 @@ jobs:
   long-tests:
     name: Long tests
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
@@ -26,7 +26,7 @@ jobs:
           distribution: temurin
           java-version: 17
           cache: maven
-      - name: Provide micromamba, which installs the servers that Debian lacks
+      - name: Provide micromamba, which installs Redis 8, Valkey 9 and RabbitMQ
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run nightly
 
