@@ -4,15 +4,25 @@ import io.distributedlock.LockLease
 import io.distributedlock.ScheduledLock
 import io.distributedlock.memory.MemoryLockStore
 import io.distributedlock.testsupport.OwnLog
+import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.delay
+import kotlinx.coroutines.launch
 import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
+import org.awaitility.Awaitility.await
 import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.Timeout
+import org.junit.jupiter.api.extension.ExtendWith
+import org.springframework.boot.test.system.CapturedOutput
+import org.springframework.boot.test.system.OutputCaptureExtension
 import org.springframework.scheduling.annotation.Scheduled
+import java.time.Duration
 import java.time.InstantSource
 import java.util.concurrent.atomic.AtomicInteger
+import java.util.concurrent.atomic.AtomicLong
 import java.util.function.Supplier
 
 /**
@@ -25,6 +35,10 @@ class SuspendingJobTests {
 	private val store = MemoryLockStore()
 
 	private val runs = AtomicInteger()
+
+	private val begun = CompletableDeferred<Unit>()
+
+	private val ahead = AtomicLong()
 
 	@Test
 	fun runsOnceForItsScheduleAndAlwaysByHand() {
@@ -52,19 +66,41 @@ class SuspendingJobTests {
 		}
 	}
 
+	@Test
+	@ExtendWith(OutputCaptureExtension::class)
+	fun runThatHangsIsReported(output: CapturedOutput) {
+		start().use { context ->
+			runBlocking {
+				val run = launch { context.getBean(Work::class.java).hang() }
+				begun.await()
+				ahead.set(Duration.ofHours(25).toNanos())
+				await().atMost(Duration.ofMinutes(1)).until { "Job 'hung' has been running for" in output.toString() }
+				run.cancelAndJoin()
+			}
+		}
+	}
+
 	private fun start() = JobApplication.start({ context ->
+		JobApplication.setClock(context) { System.nanoTime() + ahead.get() }
 		context.beanFactory.registerSingleton("store", store)
 		context.beanFactory.registerSingleton("taskScheduler", ManualScheduler(InstantSource.system()))
-		context.registerBean("work", Work::class.java, Supplier { Work(runs) })
+		context.registerBean("work", Work::class.java, Supplier { Work(runs, begun) })
 	})
 
-	open class Work(private val runs: AtomicInteger) {
+	open class Work(private val runs: AtomicInteger, private val begun: CompletableDeferred<Unit>) {
 
 		@Scheduled(fixedDelayString = "24h")
 		@ScheduledLock(name = "job")
 		open suspend fun run() {
 			delay(1)
 			runs.incrementAndGet()
+		}
+
+		@Scheduled(fixedDelayString = "24h")
+		@ScheduledLock(name = "hung")
+		open suspend fun hang() {
+			begun.complete(Unit)
+			awaitCancellation()
 		}
 
 		@ScheduledLock(name = "tenants", key = "#tenant")
