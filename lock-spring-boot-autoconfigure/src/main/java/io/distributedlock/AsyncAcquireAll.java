@@ -95,7 +95,7 @@ final class AsyncAcquireAll extends CompletableFuture<LockLeases> {
 	private boolean failed(Throwable failure) {
 		Throwable cause = Futures.unwrap(failure);
 		boolean again = !isDone() && this.sequence.mayStartAgainAfter(cause);
-		CompletionStage<?> discarded = LockLeases.allOf(this.sequence.reset());
+		CompletionStage<?> discarded = Futures.allOf(this.sequence.reset().stream());
 		if (!again) {
 			discarded.whenComplete((ignored, unexpected) -> super.completeExceptionally(
 					(cause instanceof LockNotAcquiredException busy) ? this.sequence.withTotalWait(busy) : cause));

@@ -172,11 +172,6 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 		return first;
 	}
 
-	static CompletableFuture<Void> allOf(List<CompletionStage<ReleaseOutcome>> releases) {
-		return CompletableFuture
-			.allOf(releases.stream().map(CompletionStage::toCompletableFuture).toArray(CompletableFuture[]::new));
-	}
-
 	private static @Nullable Throwable await(CompletionStage<ReleaseOutcome> release) {
 		try {
 			CompletableFuture<ReleaseOutcome> outcome = release.toCompletableFuture();
@@ -255,7 +250,7 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 	 * failure
 	 */
 	public CompletionStage<Void> releaseAsync() {
-		return allOf(endAll(this.leases, LockLease::releaseAsync));
+		return Futures.allOf(endAll(this.leases, LockLease::releaseAsync).stream());
 	}
 
 	/**

@@ -14,7 +14,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.NoteStore;
 import org.apache.commons.logging.Log;
@@ -174,12 +176,11 @@ final class DeadlockDetector {
 		wanted.addAll(this.others.wanted());
 		wanted.addAll(this.others.wantedByCommonKey());
 		Map<Wait, BlockedThread> own = new ConcurrentHashMap<>();
-		CompletableFuture<?>[] replies = blocked.stream()
+		Stream<CompletionStage<Void>> replies = blocked.stream()
 			.filter((thread) -> thread.holdsAny(wanted))
 			.limit(MAX_WAITS)
-			.map((thread) -> thread.describe(wanted).thenAccept((wait) -> own.put(wait, thread)).toCompletableFuture())
-			.toArray(CompletableFuture[]::new);
-		return LockTimer.SHARED.limit(CompletableFuture.allOf(replies), this.timeout.toNanos())
+			.map((thread) -> thread.describe(wanted).thenAccept((wait) -> own.put(wait, thread)));
+		return LockTimer.SHARED.limit(Futures.allOf(replies), this.timeout.toNanos())
 			.handle((ignored, failure) -> Map.copyOf(own));
 	}
 

@@ -13,6 +13,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
@@ -95,7 +96,7 @@ final class ReportExchange {
 		reading.countKeys(changes.size());
 		pending.addAll(write(changes));
 		pending.add(follow(wanted, new HashSet<>(wanted), reading));
-		return allOf(pending).thenApply((done) -> reading);
+		return Futures.allOf(pending.stream()).thenApply((done) -> reading);
 	}
 
 	/**
@@ -148,7 +149,7 @@ final class ReportExchange {
 		}
 		reading.countKeys(keys.size());
 		List<CompletableFuture<List<Note>>> replies = keys.stream().map((key) -> read(PREFIX + key)).toList();
-		return allOf(replies).thenComposeAsync((done) -> {
+		return Futures.allOf(replies.stream()).thenComposeAsync((done) -> {
 			Set<String> next = new HashSet<>();
 			for (CompletableFuture<List<Note>> reply : replies) {
 				for (Note note : ofOthers(reply.join(), reading)) {
@@ -183,10 +184,6 @@ final class ReportExchange {
 				logger.debug("Reports of waits were not exchanged", failure);
 				return List.of();
 			});
-	}
-
-	private static CompletableFuture<Void> allOf(List<? extends CompletableFuture<?>> futures) {
-		return CompletableFuture.allOf(futures.toArray(CompletableFuture[]::new));
 	}
 
 	private record Written(Report report, long at) {

@@ -15,6 +15,7 @@ import io.distributedlock.LockToken;
 import io.distributedlock.LockedSection;
 import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -157,10 +158,7 @@ final class BlockingAcquisitions {
 			}
 		}
 		catch (Throwable ex) {
-			leases.stream()
-				.map(ThreadBoundLease::discardAsync)
-				.toList()
-				.forEach((release) -> release.toCompletableFuture().join());
+			Futures.allOf(leases.stream().map(ThreadBoundLease::discardAsync)).join();
 			throw ex;
 		}
 	}

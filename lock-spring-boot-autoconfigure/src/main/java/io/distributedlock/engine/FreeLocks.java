@@ -13,6 +13,7 @@ import java.util.function.Predicate;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -69,7 +70,7 @@ final class FreeLocks {
 				leases.forEach(ThreadBoundLease::discardAsync);
 			}
 		});
-		CompletionStage<Void> replies = CompletableFuture.allOf(requests.values().toArray(Waiter[]::new));
+		CompletionStage<Void> replies = Futures.allOf(requests.values().stream());
 		this.services.deadlines().runAfter(replies, this.services.settings().responseTimeout(), end);
 		return result;
 	}

@@ -371,7 +371,7 @@ final class LeaseOperations {
 				releases.add(whenReplied(lease, ending, reply));
 			}
 		}
-		return CompletableFuture.allOf(releases.toArray(CompletableFuture[]::new));
+		return Futures.allOf(releases.stream());
 	}
 
 	/**

@@ -426,7 +426,7 @@ final class LeaseWatch {
 	CompletionStage<Void> check(List<HeldLease> leases) {
 		List<CompletableFuture<?>> checks = new ArrayList<>();
 		forEachBatch(leases, (batch) -> checks.add(checkBatch(batch)));
-		return CompletableFuture.allOf(checks.toArray(CompletableFuture[]::new));
+		return Futures.allOf(checks.stream());
 	}
 
 	private CompletableFuture<Boolean> checkBatch(List<HeldLease> batch) {

@@ -1,17 +1,20 @@
 package io.distributedlock.internal;
 
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 
 /**
- * Awaits futures, and finds the failure that a future has wrapped.
+ * Awaits and combines futures, and finds the failure that a future has wrapped.
  *
  * @since 0.1.0
  * @hidden
@@ -45,6 +48,28 @@ public final class Futures {
 			Thread.currentThread().interrupt();
 			throw interrupted.apply(ex);
 		}
+	}
+
+	/**
+	 * Combine stages whose results do not matter.
+	 * @param stages the stages, all of which are started before this method returns
+	 * @return a future that ends after all of them, with the failure of one if any fails
+	 */
+	public static CompletableFuture<Void> allOf(Stream<? extends CompletionStage<?>> stages) {
+		return CompletableFuture
+			.allOf(stages.map(CompletionStage::toCompletableFuture).toArray(CompletableFuture[]::new));
+	}
+
+	/**
+	 * Collect several replies.
+	 * @param <T> the type of a reply
+	 * @param replies the pending replies
+	 * @return a stage that ends after all of them: with the replies in order, or with the
+	 * failure of one
+	 */
+	public static <T> CompletionStage<List<T>> collect(Stream<? extends CompletionStage<T>> replies) {
+		List<CompletableFuture<T>> pending = replies.map(CompletionStage::toCompletableFuture).toList();
+		return allOf(pending.stream()).thenApply((ignored) -> pending.stream().map(CompletableFuture::join).toList());
 	}
 
 	/**

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 import io.distributedlock.LockLeases;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.once.OnceFor.Mark;
 
 /**
@@ -23,13 +24,7 @@ final class Batches {
 		CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
 		for (int from = 0; from < marks.size(); from += LockLeases.MAX_BATCH) {
 			List<Mark> batch = marks.subList(from, Math.min(from + LockLeases.MAX_BATCH, marks.size()));
-			all = all.thenCompose((before) -> {
-				CompletableFuture<?>[] replies = new CompletableFuture<?>[batch.size()];
-				for (int i = 0; i < replies.length; i++) {
-					replies[i] = request.apply(batch.get(i)).toCompletableFuture();
-				}
-				return CompletableFuture.allOf(replies);
-			});
+			all = all.thenCompose((before) -> Futures.allOf(batch.stream().map(request)));
 		}
 		return all;
 	}

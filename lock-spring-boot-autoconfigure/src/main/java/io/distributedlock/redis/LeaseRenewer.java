@@ -9,7 +9,6 @@ import io.distributedlock.internal.Futures;
 import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.RedisKeys;
-import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.RenewReply;
 import io.lettuce.core.ScriptOutputType;
@@ -54,7 +53,7 @@ final class LeaseRenewer {
 				(List<Object> held) -> held.stream().map((each) -> renewReply((Long) each != 0)).toList(), locks,
 				arguments);
 		return this.session.unlessMoving(reply,
-				(commands) -> Replies.all(requests.stream().map((request) -> renewMoving(commands, request))));
+				(commands) -> Futures.collect(requests.stream().map((request) -> renewMoving(commands, request))));
 	}
 
 	private CompletionStage<RenewReply> renewMoving(RedisClusterAsyncCommands<byte[], byte[]> commands,
@@ -74,7 +73,7 @@ final class LeaseRenewer {
 			.map((request) -> new LockCommand(Action.RENEW, this.keys, request))
 			.toList();
 		this.session.batcher().sendTogether(commands);
-		return Replies.all(commands.stream()
+		return Futures.collect(commands.stream()
 			.map((command) -> command.reply()
 				.thenApply((held) -> renewReply((Long) held == 1))
 				.exceptionally(LeaseRenewer::unknown)));

@@ -8,7 +8,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 
-import io.distributedlock.redis.internal.Replies;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.store.LeaseRequest;
 
 /**
@@ -76,7 +76,7 @@ final class RecentReleases {
 	}
 
 	private void send(List<LeaseRequest> requests, int attempt) {
-		Replies.all(requests.stream().limit(BATCH_SIZE).map(this.release)).whenComplete((replies, failure) -> {
+		Futures.collect(requests.stream().limit(BATCH_SIZE).map(this.release)).whenComplete((replies, failure) -> {
 			if (failure == null && requests.size() > BATCH_SIZE) {
 				send(requests.subList(BATCH_SIZE, requests.size()), attempt);
 			}

@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.HintSubscription;
@@ -236,7 +237,7 @@ public final class RedisLockStore implements LockStore {
 				.map((request) -> new LockCommand(action, this.keys, request))
 				.toList();
 			current.batcher().sendTogether(commands);
-			return Replies.all(IntStream.range(0, inSlot.size())
+			return Futures.collect(IntStream.range(0, inSlot.size())
 				.mapToObj((i) -> confirmedReply(current, inSlot.get(i), commands.get(i))
 					.exceptionally((failure) -> new AcquireReply.Failed(RedisErrors.translate(failure)))));
 		}, AcquireReply.Failed::new);

@@ -6,9 +6,9 @@ import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
+import io.distributedlock.internal.Futures;
 import io.distributedlock.redis.internal.NoteScripts;
 import io.distributedlock.redis.internal.RedisKeys;
-import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
 import io.lettuce.core.ScriptOutputType;
@@ -30,7 +30,7 @@ final class RedisNotes implements NoteStore {
 	@Override
 	public CompletionStage<?> write(Map<String, Note> notes, Duration ttl) {
 		return this.session.get().batcher().isOneSlot()
-				? Replies.all(notes.entrySet().stream().map((note) -> writeTogether(Map.ofEntries(note), ttl)))
+				? Futures.collect(notes.entrySet().stream().map((note) -> writeTogether(Map.ofEntries(note), ttl)))
 				: writeTogether(notes, ttl);
 	}
 

@@ -6,10 +6,10 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
+import io.distributedlock.internal.Futures;
 import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.EvictionPolicy;
 import io.distributedlock.redis.internal.KeyScan;
-import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.StoreStatus;
 import io.lettuce.core.KeyScanCursor;
 import io.lettuce.core.ScanArgs;
@@ -94,7 +94,7 @@ final class RedisServers implements KeyScan.Nodes {
 	 */
 	CompletionStage<StoreStatus> status() {
 		List<String> ids = ids();
-		return Replies.all(ids.stream().map(this::evictionPolicy)).thenApply((policies) -> {
+		return Futures.collect(ids.stream().map(this::evictionPolicy)).thenApply((policies) -> {
 			List<String> warnings = new ArrayList<>();
 			for (int i = 0; i < ids.size(); i++) {
 				warnings.addAll(policies.get(i).warnings(ids.get(i).isEmpty() ? "Redis" : "Redis node " + ids.get(i)));

@@ -9,6 +9,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockStoreException;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.PublishCheck;
@@ -83,7 +84,7 @@ final class ServerChecks {
 		byte[][] batch = Stream.generate(this::unusedKey).limit(BATCH_KEYS).toArray(byte[][]::new);
 		byte[] ttl = LockCommand.millis(this.limits.reply().multipliedBy(5));
 		return BATCH.runSource(commands, ScriptOutputType.INTEGER, Function.<Long>identity(), batch, ttl)
-			.thenCompose((written) -> Replies.all(Stream.of(batch).map((key) -> commands.del(key))))
+			.thenCompose((written) -> Futures.collect(Stream.of(batch).map((key) -> commands.del(key))))
 			.thenApply((deleted) -> !deleted.contains(0L));
 	}
 

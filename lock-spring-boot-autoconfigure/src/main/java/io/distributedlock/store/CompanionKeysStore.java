@@ -14,6 +14,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -226,11 +227,8 @@ public final class CompanionKeysStore implements LockStore {
 		if (!holders(former).allMatch(FormerKeyOwnerIds::hasFormerKeys)) {
 			return this.store.forceRelease(former.key());
 		}
-		return CompletableFuture.allOf(
-				holders(former)
-					.map((holder) -> this.store.release(new LeaseRequest(former.key(), holder, former.remaining()))
-						.toCompletableFuture())
-					.toArray(CompletableFuture[]::new));
+		return Futures.allOf(holders(former)
+			.map((holder) -> this.store.release(new LeaseRequest(former.key(), holder, former.remaining()))));
 	}
 
 	/**
@@ -249,15 +247,9 @@ public final class CompanionKeysStore implements LockStore {
 	 */
 	private CompletionStage<List<LockState>> inspectFormer(String key, LockState current) {
 		Stream<String> named = holders(current).flatMap((holder) -> FormerKeyOwnerIds.namedBy(holder).stream());
-		List<CompletableFuture<LockState>> states = Stream.concat(named, remembered(key).stream())
-			.distinct()
-			.map((former) -> this.store.inspect(former).toCompletableFuture())
-			.toList();
-		return CompletableFuture.allOf(states.toArray(CompletableFuture[]::new))
-			.thenApply((ignored) -> states.stream()
-				.map(CompletableFuture::join)
-				.filter((state) -> state.holder() != null)
-				.toList());
+		Stream<String> formerKeys = Stream.concat(named, remembered(key).stream()).distinct();
+		return Futures.collect(formerKeys.map(this.store::inspect))
+			.thenApply((states) -> states.stream().filter((state) -> state.holder() != null).toList());
 	}
 
 	private static Stream<String> holders(LockState state) {

@@ -93,11 +93,8 @@ public interface LockStore {
 	 * {@link AcquireReply.Failed}
 	 */
 	default CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
-		List<CompletableFuture<AcquireReply>> replies = requests.stream()
-			.map((request) -> acquire(request, true).exceptionally(LockStore::failed).toCompletableFuture())
-			.toList();
-		return CompletableFuture.allOf(replies.toArray(CompletableFuture[]::new))
-			.thenApply((ignored) -> replies.stream().map(CompletableFuture::join).toList());
+		return Futures
+			.collect(requests.stream().map((request) -> acquire(request, true).exceptionally(LockStore::failed)));
 	}
 
 	private static AcquireReply failed(Throwable failure) {

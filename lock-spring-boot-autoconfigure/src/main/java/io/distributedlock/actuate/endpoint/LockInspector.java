@@ -78,7 +78,7 @@ public final class LockInspector {
 				: this.template.get().storeRefusal();
 		StoreStatus status;
 		try {
-			status = await(() -> this.template.get().store().status());
+			status = await(this.template.get().store().status());
 		}
 		catch (LockStoreException ex) {
 			status = new StoreStatus(Map.of(), List.of("The state of the servers is not known: " + ex.getMessage()));
@@ -179,7 +179,7 @@ public final class LockInspector {
 
 	private LockPage scanOnce(@Nullable String cursor, int size, Predicate<String> wanted) {
 		try {
-			return await(() -> this.template.get().store().scan(cursor, size, wanted));
+			return await(this.template.get().store().scan(cursor, size, wanted));
 		}
 		catch (IllegalArgumentException ex) {
 			throw LocksEndpoint.invalid(String.valueOf(ex.getMessage()));
@@ -196,7 +196,7 @@ public final class LockInspector {
 
 	LockDescriptors.Lock lock(String key) {
 		LockState state = state(key);
-		return await(() -> explain(state, null));
+		return await(explain(state, null));
 	}
 
 	/**
@@ -207,15 +207,15 @@ public final class LockInspector {
 		LockState exact = state(key);
 		LockState found = (exact.holder() != null || key.contains("::")) ? exact : state("::" + key);
 		if (found.holder() != null) {
-			return await(() -> explain(found, null));
+			return await(explain(found, null));
 		}
 		List<String> similar = SimilarKeys.find(key, this.statistics.names().stream().map(LockStatistics.OfName::name),
 				this.template.get());
-		return await(() -> explain(exact, similar));
+		return await(explain(exact, similar));
 	}
 
 	private LockState state(String key) {
-		return await(() -> this.template.get().state(key));
+		return await(this.template.get().state(key));
 	}
 
 	private CompletionStage<LockDescriptors.Lock> explain(LockState state, @Nullable List<String> similar) {
@@ -226,7 +226,7 @@ public final class LockInspector {
 	}
 
 	LockDescriptors.Lock forceRelease(String key) {
-		return describe(await(() -> this.template.get().forceRelease(key)));
+		return describe(await(this.template.get().forceRelease(key)));
 	}
 
 	private static LockDescriptors.Lock describe(LockState state) {
@@ -252,10 +252,10 @@ public final class LockInspector {
 	}
 
 	/**
-	 * Call the store and wait up to two seconds for its answer.
+	 * Wait up to two seconds for a reply of the store.
 	 */
-	static <T> T await(Supplier<CompletionStage<T>> call) {
-		return Futures.await(call.get(), TIMEOUT,
+	static <T> T await(CompletionStage<T> reply) {
+		return Futures.await(reply, TIMEOUT,
 				(interrupt) -> new LockStoreUnavailableException("Interrupted while waiting for the store", interrupt),
 				LockInspector::translate);
 	}
@@ -270,9 +270,7 @@ public final class LockInspector {
 	}
 
 	static <T> List<T> awaitAll(Stream<CompletionStage<T>> calls) {
-		List<CompletableFuture<T>> replies = calls.map(CompletionStage::toCompletableFuture).toList();
-		return await(() -> CompletableFuture.allOf(replies.toArray(CompletableFuture[]::new))
-			.thenApply((ignored) -> replies.stream().map(CompletableFuture::join).toList()));
+		return await(Futures.collect(calls));
 	}
 
 }

@@ -44,7 +44,7 @@ final class SimilarKeys {
 				.stream()
 				.filter((state) -> state.holder() != null)
 				.forEach((state) -> held.add(state.key()));
-			LockInspector.await(() -> locks.store().scan(null, LockInspector.MAX_SIZE))
+			LockInspector.await(locks.store().scan(null, LockInspector.MAX_SIZE))
 				.locks()
 				.forEach((state) -> held.add(state.key()));
 		}

@@ -13,6 +13,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockThreads;
 import io.distributedlock.LockedSection;
 import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -56,10 +57,7 @@ final class OnceSteps extends LockInterceptor.Steps {
 		catch (Throwable ex) {
 			// Discard the unused locks. A release would keep them until the transaction
 			// of the duplicate has ended
-			leases.stream()
-				.map(ThreadBoundLease::discardAsync)
-				.toList()
-				.forEach((release) -> release.toCompletableFuture().join());
+			Futures.allOf(leases.stream().map(ThreadBoundLease::discardAsync)).join();
 			throw ex;
 		}
 	}

@@ -3,7 +3,6 @@ package io.distributedlock.interceptor.call;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -11,6 +10,7 @@ import java.util.function.Supplier;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -82,10 +82,7 @@ public final class SubscriptionScope {
 		synchronized (this) {
 			this.ended = true;
 		}
-		return CompletableFuture.allOf(this.holds.values()
-			.stream()
-			.map((hold) -> hold.leave(false).toCompletableFuture())
-			.toArray(CompletableFuture[]::new));
+		return Futures.allOf(this.holds.values().stream().map((hold) -> hold.leave(false)));
 	}
 
 	/**

@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.StoreListener;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
@@ -186,9 +187,8 @@ public final class HintSubscription {
 	 * @return a stage that ends when all requests have, and never fails
 	 */
 	public CompletionStage<Void> ping() {
-		return CompletableFuture.allOf(this.subscribed.stream()
-			.map((connection) -> connection.async().ping().exceptionally((failure) -> "").toCompletableFuture())
-			.toArray(CompletableFuture[]::new));
+		return Futures.allOf(
+				this.subscribed.stream().map((connection) -> connection.async().ping().exceptionally((failure) -> "")));
 	}
 
 	/**
@@ -296,12 +296,10 @@ public final class HintSubscription {
 	 * and the others are subscribed as soon as they can be reached.
 	 */
 	private CompletionStage<Void> subscribe(PubSubNodes all) {
-		CompletableFuture<?>[] each = all.connections()
+		CompletableFuture<Void> complete = Futures.allOf(all.connections()
 			.stream()
 			.map((connection) -> LockTimer.SHARED
-				.limit(connection.thenCompose(this::subscribe).toCompletableFuture().copy(), timeout()))
-			.toArray(CompletableFuture[]::new);
-		CompletableFuture<Void> complete = CompletableFuture.allOf(each);
+				.limit(connection.thenCompose(this::subscribe).toCompletableFuture().copy(), timeout())));
 		return complete
 			.exceptionallyCompose((failure) -> isSubscribed() ? CompletableFuture.completedStage(null) : complete);
 	}

@@ -12,6 +12,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.store.LockPage;
 import io.distributedlock.store.LockState;
 import io.lettuce.core.KeyScanCursor;
@@ -123,7 +124,7 @@ public final class KeyScan {
 	}
 
 	private CompletionStage<LockPage> page(@Nullable String next) {
-		return Replies.all(this.found.values().stream().map(this.inspector))
+		return Futures.collect(this.found.values().stream().map(this.inspector))
 			.thenApply(
 					(states) -> new LockPage(states.stream().filter((state) -> state.holder() != null).toList(), next));
 	}

@@ -5,10 +5,7 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockSpec;
@@ -27,19 +24,6 @@ import org.jspecify.annotations.Nullable;
 public final class Replies {
 
 	private Replies() {
-	}
-
-	/**
-	 * Collect several replies.
-	 * @param <T> the type of a reply
-	 * @param replies the pending replies
-	 * @return a stage that ends after all of them: with the replies in order, or with the
-	 * failure of one
-	 */
-	public static <T> CompletionStage<List<T>> all(Stream<? extends CompletionStage<T>> replies) {
-		List<CompletableFuture<T>> pending = replies.map(CompletionStage::toCompletableFuture).toList();
-		return CompletableFuture.allOf(pending.toArray(CompletableFuture[]::new))
-			.thenApply((ignored) -> pending.stream().map(CompletableFuture::join).toList());
 	}
 
 	/**

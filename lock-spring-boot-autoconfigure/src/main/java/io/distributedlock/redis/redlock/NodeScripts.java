@@ -4,13 +4,13 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
+import io.distributedlock.internal.Futures;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.redis.internal.Replies;
@@ -92,12 +92,10 @@ final class NodeScripts {
 	 * scripts, the node gets each script with its first call.
 	 */
 	CompletionStage<Void> load(RedisScriptingAsyncCommands<byte[], byte[]> commands) {
-		CompletableFuture<?>[] loaded = Stream
-			.of(this.acquire, this.withdraw, this.release, this.wait, this.watch, KEEP, RESTORE, this.renew, INSPECT,
-					this.share)
-			.map((script) -> commands.scriptLoad(script.source()).exceptionally((failure) -> "").toCompletableFuture())
-			.toArray(CompletableFuture[]::new);
-		return CompletableFuture.allOf(loaded);
+		Stream<LuaScript> scripts = Stream.of(this.acquire, this.withdraw, this.release, this.wait, this.watch, KEEP,
+				RESTORE, this.renew, INSPECT, this.share);
+		return Futures
+			.allOf(scripts.map((script) -> commands.scriptLoad(script.source()).exceptionally((failure) -> "")));
 	}
 
 	/**

@@ -167,7 +167,7 @@ final class Quorum {
 		List<CompletableFuture<Void>> attempts = this.nodes.stream()
 			.map((node) -> node.firstAttempt().toCompletableFuture())
 			.toList();
-		CompletionStage<Void> all = CompletableFuture.allOf(attempts.toArray(CompletableFuture[]::new));
+		CompletionStage<Void> all = Futures.allOf(attempts.stream());
 		all.whenComplete((ignored, failure) -> endStart(attempts));
 		return this.started;
 	}
@@ -423,11 +423,9 @@ final class Quorum {
 	void stop() {
 		this.subscriptions.forEach(HintSubscription::close);
 		this.timer.stop();
-		CompletableFuture<?>[] closed = this.nodes.stream()
-			.map((node) -> node.close().toCompletableFuture())
-			.toArray(CompletableFuture[]::new);
+		CompletableFuture<Void> closed = Futures.allOf(this.nodes.stream().map(Node::close));
 		try {
-			CompletableFuture.allOf(closed).get(STOP_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+			closed.get(STOP_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
 		}
 		catch (TimeoutException | ExecutionException ex) {
 			logger.debug("Not all Redlock nodes were closed properly", ex);

@@ -18,10 +18,10 @@ import java.util.stream.IntStream;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.redis.internal.EvictionPolicy;
 import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.RedisErrors;
-import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LeaseRequest;
@@ -145,7 +145,7 @@ public final class RedlockLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
-		return Replies.all(requests.stream()
+		return Futures.collect(requests.stream()
 			.map((request) -> acquire(request, true)
 				.exceptionally((failure) -> new AcquireReply.Failed(RedisErrors.translate(failure)))));
 	}
@@ -165,7 +165,7 @@ public final class RedlockLockStore implements LockStore {
 			.map(owners::grantedToken)
 			.filter(Objects::nonNull)
 			.reduce(last.fencingToken(), Math::max);
-		return Replies.all(keys.stream().map((key) -> {
+		return Futures.collect(keys.stream().map((key) -> {
 			QuorumOwner owner = owners.find(key);
 			return (owner != null) ? owner.raiseTo(highest) : CompletableFuture.completedStage(false);
 		})).thenApply((raised) -> {
@@ -359,7 +359,7 @@ public final class RedlockLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<StoreStatus> status() {
-		return Replies.all(running().nodes().stream().map(Node::evictionPolicy)).thenApply((policies) -> {
+		return Futures.collect(running().nodes().stream().map(Node::evictionPolicy)).thenApply((policies) -> {
 			List<NodeStatus> nodes = nodes();
 			Map<String, Object> details = new LinkedHashMap<>();
 			details.put("quorumMargin", margin(nodes));
