@@ -6,6 +6,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
+import io.distributedlock.internal.DaemonThreads;
 import io.distributedlock.internal.Warnings;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -25,11 +26,7 @@ final class EventThread {
 	private static final Duration STOP_TIME = Duration.ofSeconds(1);
 
 	private final ThreadPoolExecutor executor = new ThreadPoolExecutor(1, 1, IDLE_TIME.toNanos(), TimeUnit.NANOSECONDS,
-			new LinkedBlockingQueue<>(MAX_PENDING), (task) -> {
-				Thread thread = new Thread(task, "distributed-lock-events");
-				thread.setDaemon(true);
-				return thread;
-			});
+			new LinkedBlockingQueue<>(MAX_PENDING), (task) -> DaemonThreads.create("distributed-lock-events", task));
 
 	private final Warnings warnings = new Warnings();
 

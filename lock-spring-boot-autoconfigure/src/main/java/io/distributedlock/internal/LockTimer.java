@@ -37,11 +37,7 @@ public final class LockTimer {
 	private final ScheduledThreadPoolExecutor executor;
 
 	public LockTimer(String threadName) {
-		this.executor = new ScheduledThreadPoolExecutor(1, (task) -> {
-			Thread thread = new Thread(task, threadName);
-			thread.setDaemon(true);
-			return thread;
-		});
+		this.executor = new ScheduledThreadPoolExecutor(1, (task) -> DaemonThreads.create(threadName, task));
 		this.executor.setRemoveOnCancelPolicy(true);
 	}
 

@@ -5,6 +5,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
+import io.distributedlock.internal.DaemonThreads;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.RedisErrors;
 import org.jspecify.annotations.Nullable;
@@ -146,9 +147,7 @@ final class LockConnection<T> {
 	}
 
 	private static void start(Runnable action) {
-		Thread thread = new Thread(action, "distributed-lock-connect");
-		thread.setDaemon(true);
-		thread.start();
+		DaemonThreads.create("distributed-lock-connect", action).start();
 	}
 
 	private void connect(ConnectAttempt attempt, Runnable preparation) {

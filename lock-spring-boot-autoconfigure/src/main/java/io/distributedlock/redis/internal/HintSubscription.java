@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.internal.DaemonThreads;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.StoreListener;
@@ -163,9 +164,7 @@ public final class HintSubscription {
 	 * Run a task that opens connections, which may block.
 	 */
 	private static void inBackground(Runnable task) {
-		Thread thread = new Thread(task, "distributed-lock-subscribe");
-		thread.setDaemon(true);
-		thread.start();
+		DaemonThreads.create("distributed-lock-subscribe", task).start();
 	}
 
 	/**
