@@ -1,6 +1,5 @@
 package io.distributedlock.integration;
 
-import java.time.Duration;
 import java.util.concurrent.locks.Lock;
 
 import io.distributedlock.LockOperations;
@@ -16,9 +15,8 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
  * @since 0.1.0
  */
 @SuppressWarnings({ "rawtypes", "unchecked" }) // not generic in Spring Integration 6
-public final class Boot3LockRegistry implements ExpirableLockRegistry, RenewableLockRegistry {
-
-	private final RegistryLockCache<RegistryLock> locks;
+public final class Boot3LockRegistry extends AbstractLockRegistry
+		implements ExpirableLockRegistry, RenewableLockRegistry {
 
 	/**
 	 * Create a registry.
@@ -26,11 +24,11 @@ public final class Boot3LockRegistry implements ExpirableLockRegistry, Renewable
 	 * @param spec the name and the settings of the locks, which must be exclusive
 	 */
 	public Boot3LockRegistry(LockOperations locks, LockSpec spec) {
-		this(new RegistryLockCache<>(locks, spec, (operations, lock) -> new RegistryLock(operations, lock, false)));
+		super(locks, spec, false);
 	}
 
-	private Boot3LockRegistry(RegistryLockCache<RegistryLock> locks) {
-		this.locks = locks;
+	private Boot3LockRegistry(Boot3LockRegistry original, boolean releaseAtUnlock) {
+		super(original, releaseAtUnlock);
 	}
 
 	/**
@@ -42,32 +40,17 @@ public final class Boot3LockRegistry implements ExpirableLockRegistry, Renewable
 	 * @since 0.1.0
 	 */
 	public Boot3LockRegistry withReleaseAtUnlock() {
-		return new Boot3LockRegistry(
-				this.locks.withFactory((operations, lock) -> new RegistryLock(operations, lock, true)));
+		return new Boot3LockRegistry(this, true);
 	}
 
 	@Override
 	public Lock obtain(Object lockKey) {
-		return this.locks.obtain(lockKey);
+		return lockFor(lockKey);
 	}
 
 	@Override
-	public void expireUnusedOlderThan(long age) {
-	}
-
-	@Override
-	public void renewLock(Object lockKey) {
-		renewLock(lockKey, this.locks.ttl());
-	}
-
-	@Override
-	public void renewLock(Object lockKey, Duration ttl) {
-		this.locks.obtain(lockKey).renew(ttl);
-	}
-
-	@Override
-	public String toString() {
-		return this.locks.toString();
+	RegistryLock createLock(LockOperations locks, LockSpec spec, boolean releaseAtUnlock) {
+		return new RegistryLock(locks, spec, releaseAtUnlock);
 	}
 
 }
