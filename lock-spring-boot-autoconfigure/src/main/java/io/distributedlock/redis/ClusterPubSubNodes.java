@@ -49,11 +49,8 @@ final class ClusterPubSubNodes implements PubSubNodes {
 	public void onChange(Runnable action) {
 		ClientResources resources = this.client.getResources();
 		this.stopListening.run();
-		this.stopListening = ((ConnectionEvents) resources.eventBus()).listen((event) -> {
-			if (event instanceof ClusterTopologyChangedEvent) {
-				resources.eventExecutorGroup().execute(action);
-			}
-		});
+		this.stopListening = ((ConnectionEvents) resources.eventBus()).listen(ClusterTopologyChangedEvent.class,
+				(event) -> resources.eventExecutorGroup().execute(action));
 	}
 
 	@Override

@@ -7,7 +7,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 import io.distributedlock.redis.internal.ConnectionEvents;
 import io.distributedlock.redis.internal.FixedPubSubNodes;
@@ -71,6 +70,8 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 
 	private final ClientResources resources;
 
+	private final ConnectionEvents events;
+
 	private final RedisUris uris;
 
 	private final @Nullable PrimaryLookup lookup;
@@ -78,9 +79,6 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	private volatile @Nullable PrimaryWatch primary;
 
 	private volatile @Nullable LockClusterClient cluster;
-
-	private volatile Runnable stopListening = () -> {
-	};
 
 	/**
 	 * The reason why the last attempt to reconnect has failed, or null if a connection
@@ -92,11 +90,14 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 		super(application.redis(), LockClientConfiguration.of(application, limits));
 		this.redis = application.redis();
 		this.resources = getClientConfiguration().getClientResources().orElseThrow();
+		this.events = (ConnectionEvents) this.resources.eventBus();
 		this.uris = new RedisUris(this.redis, getClientConfiguration());
 		boolean oneAddress = this.redis instanceof RedisStandaloneConfiguration
 				|| this.redis instanceof RedisSocketConfiguration;
 		this.lookup = (oneAddress && application.client().getReadFrom().isPresent())
 				? new PrimaryLookup(this.uris, limits) : null;
+		this.events.listen(ReconnectFailedEvent.class, (event) -> this.reconnectFailure = event.getCause());
+		this.events.listen(ConnectionActivatedEvent.class, (event) -> this.reconnectFailure = null);
 	}
 
 	@Override
@@ -108,7 +109,7 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 			LockClusterClient client = new LockClusterClient(this.resources, this.uris.nodes(configuration));
 			client.setOptions(options.build());
 			this.cluster = client;
-			on(ReconnectAttemptEvent.class, (event) -> client.reconnecting(event.getAttempt()));
+			this.events.listen(ReconnectAttemptEvent.class, (event) -> client.reconnecting(event.getAttempt()));
 			return client;
 		}
 		RedisClient client = (RedisClient) super.createClient();
@@ -122,22 +123,7 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	}
 
 	@Override
-	public void start() {
-		super.start();
-		this.stopListening.run();
-		this.stopListening = ((ConnectionEvents) this.resources.eventBus()).listen((event) -> {
-			if (event instanceof ReconnectFailedEvent failed) {
-				this.reconnectFailure = failed.getCause();
-			}
-			else if (event instanceof ConnectionActivatedEvent) {
-				this.reconnectFailure = null;
-			}
-		});
-	}
-
-	@Override
 	public void destroy() {
-		this.stopListening.run();
 		Optional.ofNullable(this.primary).ifPresent(PrimaryWatch::close);
 		super.destroy();
 		long timeout = getClientConfiguration().getShutdownTimeout().toNanos();
@@ -150,7 +136,7 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 */
 	void whenPrimaryChanged(Runnable action) {
 		Optional.ofNullable(this.primary).ifPresent((watch) -> watch.whenChanged(action));
-		on(ReconnectFailedEvent.class, (event) -> {
+		this.events.listen(ReconnectFailedEvent.class, (event) -> {
 			// If the primary was looked up, a failed reconnection starts a new lookup.
 			// Lettuce would try the old address forever, but the replica may know a new
 			// one.
@@ -171,7 +157,7 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 * Add an action to run once for each connection that is lost. It must not block.
 	 */
 	void whenLost(Runnable action) {
-		on(ReconnectAttemptEvent.class, (event) -> {
+		this.events.listen(ReconnectAttemptEvent.class, (event) -> {
 			if (event.getAttempt() <= 1) {
 				action.run();
 			}
@@ -183,15 +169,7 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 * not block.
 	 */
 	void whenConnected(Runnable action) {
-		on(ConnectionActivatedEvent.class, (event) -> action.run());
-	}
-
-	private <E> void on(Class<E> type, Consumer<E> action) {
-		((ConnectionEvents) this.resources.eventBus()).listen((event) -> {
-			if (type.isInstance(event)) {
-				action.accept(type.cast(event));
-			}
-		});
+		this.events.listen(ConnectionActivatedEvent.class, (event) -> action.run());
 	}
 
 	private @Nullable RedisURI lookedUpPrimary() {

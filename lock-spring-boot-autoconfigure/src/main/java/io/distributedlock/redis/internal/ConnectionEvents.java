@@ -27,11 +27,18 @@ public final class ConnectionEvents extends DefaultEventBus {
 
 	/**
 	 * Add a listener.
-	 * @param listener receives all events, on the thread that publishes them; must not
+	 * @param <E> the type of the events
+	 * @param type the class of the events
+	 * @param action receives these events, on the thread that publishes them; must not
 	 * block
 	 * @return removes the listener
 	 */
-	public Runnable listen(Consumer<Event> listener) {
+	public <E extends Event> Runnable listen(Class<E> type, Consumer<E> action) {
+		Consumer<Event> listener = (event) -> {
+			if (type.isInstance(event)) {
+				action.accept(type.cast(event));
+			}
+		};
 		this.listeners.add(listener);
 		return () -> this.listeners.remove(listener);
 	}

@@ -74,11 +74,7 @@ public final class LockClientResources {
 		});
 		AtomicBoolean warm = new AtomicBoolean();
 		ConnectionEvents events = new ConnectionEvents();
-		events.listen((event) -> {
-			if (event instanceof ConnectionActivatedEvent) {
-				warm.set(true);
-			}
-		});
+		events.listen(ConnectionActivatedEvent.class, (event) -> warm.set(true));
 		ClientResources resources = application.map(LockClientResources::sharing)
 			.orElseGet(() -> unobserved().reconnectDelay(limited(Delay.exponential())))
 			.eventBus(events)
