@@ -1,10 +1,11 @@
 package io.distributedlock.redis.internal;
 
-import java.io.ByteArrayOutputStream;
+import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HexFormat;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 import io.distributedlock.Hashes;
@@ -47,6 +48,11 @@ public final class RedisKeys {
 	private static final String HASH = "%sha256:";
 
 	private static final Pattern SHORTENED = Pattern.compile(".*" + HASH + "[0-9a-f]{64}");
+
+	/**
+	 * Matches an escaped half of a character, or a run of escaped bytes of UTF-8.
+	 */
+	private static final Pattern ESCAPE = Pattern.compile("%u[0-9A-F]{4}|(?:%[0-9A-F]{2})++");
 
 	private final String prefix;
 
@@ -104,13 +110,10 @@ public final class RedisKeys {
 		if (SHORTENED.matcher(encoded).matches()) {
 			return encoded;
 		}
-		try {
-			String key = percentDecode(encoded);
-			return (!key.isEmpty() && Arrays.equals(lock(key), lock)) ? key : null;
-		}
-		catch (IllegalArgumentException | IndexOutOfBoundsException ex) {
-			return null;
-		}
+		// Encoding the key again rejects the keys of other programs, such as those with a
+		// malformed escape
+		String key = ESCAPE.matcher(encoded).replaceAll((escape) -> Matcher.quoteReplacement(decode(escape.group())));
+		return (!key.isEmpty() && Arrays.equals(lock(key), lock)) ? key : null;
 	}
 
 	/**
@@ -231,30 +234,9 @@ public final class RedisKeys {
 		return encoded.toString();
 	}
 
-	private static String percentDecode(String encoded) {
-		if (encoded.indexOf('%') < 0) {
-			return encoded;
-		}
-		StringBuilder key = new StringBuilder(encoded.length());
-		ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-		int i = 0;
-		while (i < encoded.length()) {
-			if (encoded.startsWith("%u", i)) {
-				key.append((char) HexFormat.fromHexDigits(encoded, i + 2, i + 6));
-				i += 6;
-			}
-			else if (encoded.charAt(i) == '%') {
-				bytes.reset();
-				for (; i < encoded.length() && encoded.charAt(i) == '%' && !encoded.startsWith("%u", i); i += 3) {
-					bytes.write(HexFormat.fromHexDigits(encoded, i + 1, i + 3));
-				}
-				key.append(bytes.toString(StandardCharsets.UTF_8));
-			}
-			else {
-				key.append(encoded.charAt(i++));
-			}
-		}
-		return key.toString();
+	private static String decode(String escape) {
+		return escape.startsWith("%u") ? Character.toString(HexFormat.fromHexDigits(escape.substring(2)))
+				: URLDecoder.decode(escape, StandardCharsets.UTF_8);
 	}
 
 }
