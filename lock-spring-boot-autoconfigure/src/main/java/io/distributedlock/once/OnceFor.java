@@ -67,10 +67,6 @@ public final class OnceFor {
 		return name.toString();
 	}
 
-	public Duration time() {
-		return this.time;
-	}
-
 	/**
 	 * Return the mark of one key.
 	 * @param lock the lock of a call

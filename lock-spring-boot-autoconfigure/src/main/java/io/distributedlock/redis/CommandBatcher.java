@@ -81,12 +81,8 @@ final class CommandBatcher {
 	 * @param scripts the scripts
 	 * @param movingSlot the commands to use while a slot moves
 	 * @param limits the time limits
+	 * @param nanoTime the monotonic clock
 	 */
-	CommandBatcher(Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection, UnaryOperator<Throwable> failures,
-			Executor executor, boolean oneSlot, LockScripts scripts, MovingSlot movingSlot, TimeLimits limits) {
-		this(connection, failures, executor, oneSlot, scripts, movingSlot, limits, System::nanoTime);
-	}
-
 	CommandBatcher(Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection, UnaryOperator<Throwable> failures,
 			Executor executor, boolean oneSlot, LockScripts scripts, MovingSlot movingSlot, TimeLimits limits,
 			LongSupplier nanoTime) {

@@ -408,7 +408,7 @@ public final class RedisLockStore implements LockStore {
 		CommandBatcher batcher = new CommandBatcher(() -> connection.connected().commands(), (failure) -> {
 			factory.suspectFailover();
 			return connection.failed(failure);
-		}, factory.executor(), true, this.scripts, this.movingSlot, limits);
+		}, factory.executor(), true, this.scripts, this.movingSlot, limits, System::nanoTime);
 		ServerChecks checks = new ServerChecks(() -> connection.connected().commands(), this.keys, limits);
 		hints.requirePublishing(() -> checks.publish(channel));
 		LockStoreUnavailableException replaced = new LockStoreUnavailableException("The connection was replaced", null);

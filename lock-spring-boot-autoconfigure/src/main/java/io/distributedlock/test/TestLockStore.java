@@ -139,11 +139,6 @@ final class TestLockStore implements LockStore, JobRecordStore {
 	}
 
 	@Override
-	public void listen() {
-		this.locks.listen();
-	}
-
-	@Override
 	public String mode() {
 		return this.locks.mode();
 	}

@@ -8,6 +8,7 @@ import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.internal.LockClientResources;
+import io.distributedlock.redis.internal.TimeLimits;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.testsupport.FaultProxy;
@@ -58,7 +59,7 @@ class UnansweredCommandsIntegrationTests {
 	 */
 	@Test
 	void noCommandIsSentTwiceWhateverTheOptionsOfTheClient() {
-		ClientResources resources = LockClientResources.create(Optional.empty());
+		ClientResources resources = LockClientResources.create(Optional.empty(), TimeLimits.DEFAULT, false);
 		try (FaultProxy network = new FaultProxy(this.redis);
 				RedisClient client = RedisClient.create(resources, RedisURI.create(network.host(), network.port()));
 				StatefulRedisConnection<String, String> connection = client.connect()) {

@@ -45,25 +45,6 @@ public final class LockClientResources {
 	 * Create client resources. Shutting them down does not affect those of the
 	 * application.
 	 * @param application the resources of the application, if it has configured any
-	 * @return the client resources, to be shut down by the caller
-	 */
-	public static ClientResources create(Optional<ClientResources> application) {
-		return create(application, TimeLimits.DEFAULT);
-	}
-
-	/**
-	 * Create client resources with other time limits than the default ones.
-	 * @param application the resources of the application, if it has configured any
-	 * @param limits the time limits
-	 * @return the client resources, to be shut down by the caller
-	 */
-	public static ClientResources create(Optional<ClientResources> application, TimeLimits limits) {
-		return create(application, limits, false);
-	}
-
-	/**
-	 * Create client resources.
-	 * @param application the resources of the application, if it has configured any
 	 * @param limits the time limits
 	 * @param cluster whether they are for a Cluster. Commands cannot share a script call
 	 * there, so those that are ready together share a packet

@@ -99,7 +99,7 @@ final class Quorum {
 		this.fencingTokens = new FencingTokens(wallClock, nodes.size());
 		this.listener = listener;
 		this.times = new ReplyTimes(settings, listener.responseTimeout());
-		this.resources = LockClientResources.create(Optional.empty(), this.times.limits());
+		this.resources = LockClientResources.create(Optional.empty(), this.times.limits(), false);
 		this.scripts = new NodeScripts(settings, turn, this.times::lag);
 		this.owners = new QuorumOwnerRegistry(this, instance);
 		nodes.forEach((node) -> add(node, this.scripts.channel(instance)));

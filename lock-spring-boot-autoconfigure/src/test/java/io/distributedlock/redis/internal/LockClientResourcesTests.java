@@ -49,7 +49,7 @@ class LockClientResourcesTests {
 		NettyCustomizer customizer = mock(NettyCustomizer.class);
 		ClientResources application = ClientResources.builder().nettyCustomizer(customizer).build();
 		try {
-			LockClientResources.create(Optional.of(application))
+			LockClientResources.create(Optional.of(application), TimeLimits.DEFAULT, false)
 				.nettyCustomizer()
 				.afterChannelInitialized(this.channel);
 			assertThat(this.channel.pipeline().first()).isInstanceOf(SilenceHandler.class);
@@ -77,7 +77,7 @@ class LockClientResourcesTests {
 			if (!addedByApplication) {
 				this.channel.pipeline().addFirst(tls);
 			}
-			LockClientResources.create(Optional.of(application))
+			LockClientResources.create(Optional.of(application), TimeLimits.DEFAULT, false)
 				.nettyCustomizer()
 				.afterChannelInitialized(this.channel);
 			assertThat(this.channel.pipeline().first()).isSameAs(tls);
