@@ -3,6 +3,7 @@ package io.distributedlock.redis.redlock;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -266,9 +267,17 @@ abstract class Ballot<V> {
 	 * Return the number of nodes that have replied without a failure.
 	 */
 	final int replyCount() {
+		return count((vote) -> true);
+	}
+
+	/**
+	 * Return the number of replies that are no failures and meet a condition.
+	 */
+	final int count(Predicate<V> condition) {
 		int count = 0;
-		for (Object reply : this.replies) {
-			count += (reply != null && !(reply instanceof Throwable)) ? 1 : 0;
+		for (int i = 0; i < size(); i++) {
+			V vote = vote(i);
+			count += (vote != null && condition.test(vote)) ? 1 : 0;
 		}
 		return count;
 	}

@@ -78,7 +78,7 @@ final class Inspection extends Ballot<LockState> {
 	}
 
 	private boolean isFree() {
-		return replies().filter((state) -> state.holder() == null).count() >= majority();
+		return count((state) -> state.holder() == null) >= majority();
 	}
 
 	/**

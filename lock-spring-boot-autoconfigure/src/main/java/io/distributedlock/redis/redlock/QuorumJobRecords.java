@@ -71,12 +71,12 @@ final class QuorumJobRecords implements JobRecordStore {
 		 */
 		@Override
 		boolean isDecided() {
-			return replies().filter((reply) -> reply.version() > 0).count() >= majority()
+			return count((reply) -> reply.version() > 0) >= majority()
 					&& replies().anyMatch(this::namesHolderOfMajority);
 		}
 
 		private boolean namesHolderOfMajority(Snapshot reply) {
-			return replies().filter((other) -> Objects.equals(other.holder(), reply.holder())).count() >= majority();
+			return count((other) -> Objects.equals(other.holder(), reply.holder())) >= majority();
 		}
 
 		@Override

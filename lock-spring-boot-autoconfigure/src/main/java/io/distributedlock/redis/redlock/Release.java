@@ -32,7 +32,7 @@ final class Release extends Ballot<Long> {
 	}
 
 	private boolean isHeld() {
-		return count(1) >= majority();
+		return count((reply) -> reply == 1) >= majority();
 	}
 
 	private boolean isNotHeld() {
@@ -46,14 +46,6 @@ final class Release extends Ballot<Long> {
 		return quorum().isImpossibleWithout(votes);
 	}
 
-	private int count(long reply) {
-		int count = 0;
-		for (int i = 0; i < size(); i++) {
-			count += isReply(i, reply) ? 1 : 0;
-		}
-		return count;
-	}
-
 	private boolean isReply(int number, long reply) {
 		Long given = vote(number);
 		return given != null && given == reply;
@@ -63,7 +55,7 @@ final class Release extends Ballot<Long> {
 	void ended() {
 		// If a majority has replied and no node had the lock, it counts as not held. That
 		// is what a repeated release finds
-		boolean isGone = replyCount() >= majority() && count(1) == 0;
+		boolean isGone = replyCount() >= majority() && count((reply) -> reply == 1) == 0;
 		if (isHeld() || isNotHeld() || isGone) {
 			this.result.complete(isHeld());
 		}

@@ -39,21 +39,10 @@ final class Renewal extends Ballot<List<Boolean>> {
 	}
 
 	private RenewReply reply(int lease) {
-		if (count(lease, true) >= majority()) {
+		if (count((held) -> held.get(lease)) >= majority()) {
 			return RenewReply.RENEWED;
 		}
-		return quorum().isImpossibleWithout(count(lease, false)) ? RenewReply.LOST : RenewReply.UNKNOWN;
-	}
-
-	private int count(int lease, boolean held) {
-		int count = 0;
-		for (int i = 0; i < size(); i++) {
-			List<Boolean> vote = vote(i);
-			if (vote != null && vote.get(lease) == held) {
-				count++;
-			}
-		}
-		return count;
+		return quorum().isImpossibleWithout(count((held) -> !held.get(lease))) ? RenewReply.LOST : RenewReply.UNKNOWN;
 	}
 
 	@Override

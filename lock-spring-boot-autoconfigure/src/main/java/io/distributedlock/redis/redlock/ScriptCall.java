@@ -98,14 +98,7 @@ final class ScriptCall<T, R> {
 	 */
 	interface Sender {
 
-		Sender ALWAYS = new Sender() {
-
-			@Override
-			public <T> CompletionStage<T> send(Supplier<CompletionStage<T>> command) {
-				return command.get();
-			}
-
-		};
+		Sender ALWAYS = Supplier::get;
 
 		<T> CompletionStage<T> send(Supplier<CompletionStage<T>> command);
 

@@ -173,11 +173,7 @@ final class VotingRound extends Ballot<Vote> {
 	}
 
 	private int votes() {
-		int count = 0;
-		for (int i = 0; i < size(); i++) {
-			count += isGiven(vote(i)) ? 1 : 0;
-		}
-		return count;
+		return count(this::isGiven);
 	}
 
 	/**
@@ -226,22 +222,14 @@ final class VotingRound extends Ballot<Vote> {
 	 * Return whether a majority would vote for the owner if its tokens were higher.
 	 */
 	boolean isOutdated() {
-		return count(Outdated.class) > 0 && free() >= majority();
+		return count((vote) -> vote instanceof Outdated) > 0 && free() >= majority();
 	}
 
 	/**
 	 * Return the number of nodes on which no other owner has the lock or its turn.
 	 */
 	private int free() {
-		return count(Given.class) + count(Outdated.class);
-	}
-
-	private int count(Class<? extends Vote> kind) {
-		int count = 0;
-		for (int i = 0; i < size(); i++) {
-			count += kind.isInstance(vote(i)) ? 1 : 0;
-		}
-		return count;
+		return count((vote) -> vote instanceof Given || vote instanceof Outdated);
 	}
 
 	/**
