@@ -2,6 +2,7 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 
 import io.distributedlock.LockSpec;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +37,7 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 	static QueueKey of(LockSpec spec, LockSettings settings) {
 		Boolean renewed = spec.renew();
 		Duration longest = maxHold(spec, settings);
-		Duration timeToLive = atLeast(spec.minHold(), orDefault(spec.ttl(), settings.ttl()));
+		Duration timeToLive = atLeast(spec.minHold(), Objects.requireNonNullElse(spec.ttl(), settings.ttl()));
 		// A lock that the store keeps after its release cannot be passed on
 		boolean fair = spec.isFair() || spec.minHold() != null;
 		return new QueueKey(spec.key(), spec.formerKeys(), atMost(longest, timeToLive),
@@ -47,10 +48,6 @@ record QueueKey(String key, List<String> formerKeys, Duration ttl, boolean renew
 	private static @Nullable Duration maxHold(LockSpec spec, LockSettings settings) {
 		Duration byDefault = settings.maxHold();
 		return (spec.maxHold() != null || byDefault == null) ? spec.maxHold() : atLeast(spec.minHold(), byDefault);
-	}
-
-	private static Duration orDefault(@Nullable Duration value, Duration defaultValue) {
-		return (value != null) ? value : defaultValue;
 	}
 
 	private static Duration atLeast(@Nullable Duration limit, Duration value) {

@@ -353,8 +353,12 @@ final class QueueRegistry {
 		if (contender != null) {
 			return contender.queueKey();
 		}
-		List<HeldLease> leases = visitAll((queue) -> queue.leaseOf(owner));
-		return leases.isEmpty() ? null : leases.get(0).queueKey();
+		for (HeldLease lease : allLeases()) {
+			if (lease.owner().equals(owner)) {
+				return lease.queueKey();
+			}
+		}
+		return null;
 	}
 
 	/**
@@ -375,17 +379,6 @@ final class QueueRegistry {
 			LocalQueue queue = part.get(queueKey);
 			return (queue != null) ? visitor.apply(queue) : null;
 		}
-	}
-
-	private <T> List<T> visitAll(Function<LocalQueue, @Nullable T> visitor) {
-		List<T> results = new ArrayList<>();
-		forEachQueue((queue) -> {
-			T result = visitor.apply(queue);
-			if (result != null) {
-				results.add(result);
-			}
-		});
-		return results;
 	}
 
 	/**

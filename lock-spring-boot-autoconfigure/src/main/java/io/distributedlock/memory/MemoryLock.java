@@ -26,9 +26,9 @@ final class MemoryLock {
 	private long latestToken;
 
 	/**
-	 * The places of the waiters, the longest wait first. Null until there is a waiter.
+	 * The places of the waiters, the longest wait first.
 	 */
-	private @Nullable List<Place> queue;
+	private final List<Place> queue = new ArrayList<>(0);
 
 	/**
 	 * The actions to run after the change, or null if there are none.
@@ -139,9 +139,6 @@ final class MemoryLock {
 	 * Give an owner a place behind all that have waited longer, unless it has a place.
 	 */
 	void enqueue(LeaseRequest request, long now) {
-		if (this.queue == null) {
-			this.queue = new ArrayList<>(2);
-		}
 		if (this.queue.stream().noneMatch((place) -> place.isOf(request))) {
 			long since = now - request.waited().toNanos();
 			int index = this.queue.size();
@@ -153,7 +150,7 @@ final class MemoryLock {
 	}
 
 	void dequeue(LeaseRequest request) {
-		if (this.queue != null) {
+		if (!this.queue.isEmpty()) {
 			this.queue.removeIf((place) -> place.isOf(request));
 		}
 	}
@@ -162,18 +159,18 @@ final class MemoryLock {
 	 * Return whether no other owner has waited longer.
 	 */
 	boolean isNext(LeaseRequest request) {
-		return this.queue == null || this.queue.isEmpty() || this.queue.get(0).isOf(request);
+		return this.queue.isEmpty() || this.queue.get(0).isOf(request);
 	}
 
 	@Nullable LeaseRequest first() {
-		return (this.queue != null && !this.queue.isEmpty()) ? this.queue.get(0).request() : null;
+		return this.queue.isEmpty() ? null : this.queue.get(0).request();
 	}
 
 	/**
 	 * Return the owner IDs of the waiters, the longest wait first.
 	 */
 	List<String> waiters() {
-		return (this.queue != null) ? this.queue.stream().map((place) -> place.request().owner()).toList() : List.of();
+		return this.queue.stream().map((place) -> place.request().owner()).toList();
 	}
 
 	/**
@@ -197,7 +194,7 @@ final class MemoryLock {
 
 	boolean isUnused(long now) {
 		expire(now);
-		return isFree() && (this.queue == null || this.queue.isEmpty());
+		return isFree() && this.queue.isEmpty();
 	}
 
 	/**

@@ -334,15 +334,11 @@ public final class MemoryLockStore implements LockStore {
 	}
 
 	private List<String> keysInUse() {
+		removeUnused();
 		List<String> keys = new ArrayList<>();
 		for (Map<String, MemoryLock> part : this.parts) {
 			synchronized (part) {
-				long now = this.nanoTime.getAsLong();
-				part.forEach((key, lock) -> {
-					if (!lock.isUnused(now)) {
-						keys.add(key);
-					}
-				});
+				keys.addAll(part.keySet());
 			}
 		}
 		return keys;
