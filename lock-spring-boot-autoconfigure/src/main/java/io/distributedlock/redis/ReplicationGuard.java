@@ -131,16 +131,11 @@ final class ReplicationGuard {
 		if (!(reply instanceof Granted)) {
 			return CompletableFuture.completedStage(reply);
 		}
-		try {
-			return confirm(command).whenComplete((ignored, failure) -> {
-				if (failure != null) {
-					this.connection.failed(failure);
-				}
-			}).thenApply((ignored) -> reply);
-		}
-		catch (RuntimeException ex) {
-			return CompletableFuture.failedStage(ex);
-		}
+		return confirm(command).whenComplete((ignored, failure) -> {
+			if (failure != null) {
+				this.connection.failed(failure);
+			}
+		}).thenApply((ignored) -> reply);
 	}
 
 	/**

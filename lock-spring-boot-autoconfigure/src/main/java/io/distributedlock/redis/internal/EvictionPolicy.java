@@ -48,9 +48,4 @@ public record EvictionPolicy(String policy, boolean limited) {
 			.formatted(server, this.policy, SAFE));
 	}
 
-	@Override
-	public String toString() {
-		return this.policy;
-	}
-
 }

@@ -114,7 +114,7 @@ final class Node {
 		this.nodeSettings = nodeSettings;
 		this.settings = settings;
 		this.client = client;
-		this.quarantine = Quarantine.of(settings);
+		this.quarantine = new Quarantine(settings);
 		this.wallClock = wallClock;
 		this.quorum = quorum;
 	}

@@ -1,6 +1,8 @@
 package io.distributedlock.redis.redlock;
 
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 
 import org.jspecify.annotations.Nullable;
 
@@ -18,13 +20,9 @@ final class Quarantine {
 
 	private final Duration longest;
 
-	private Quarantine(Duration longest) {
-		this.longest = longest;
-	}
-
-	static Quarantine of(RedlockSettings settings) {
+	Quarantine(RedlockSettings settings) {
 		Duration maxTtl = settings.maxTtl();
-		return new Quarantine(settings.nodesPersistEveryWrite() ? Duration.ZERO : maxTtl.plus(maxTtl.dividedBy(100)));
+		this.longest = settings.nodesPersistEveryWrite() ? Duration.ZERO : maxTtl.plus(maxTtl.dividedBy(100));
 	}
 
 	/**
@@ -40,14 +38,10 @@ final class Quarantine {
 			// A server that was already up when the last one was lost gets the full
 			// quarantine. It is not a restart but another server, which has never had the
 			// data
-			age = (uptime.compareTo(away) > 0) ? Duration.ZERO : min(age, away);
+			age = (uptime.compareTo(away) > 0) ? Duration.ZERO : Collections.min(List.of(age, away));
 		}
 		Duration remaining = this.longest.minus(age.isNegative() ? Duration.ZERO : age);
 		return remaining.isNegative() ? Duration.ZERO : remaining;
-	}
-
-	private static Duration min(Duration one, Duration other) {
-		return (one.compareTo(other) < 0) ? one : other;
 	}
 
 }

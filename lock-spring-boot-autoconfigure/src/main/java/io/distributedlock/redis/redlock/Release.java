@@ -1,6 +1,7 @@
 package io.distributedlock.redis.redlock;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -41,14 +42,9 @@ final class Release extends Ballot<Long> {
 		for (int i = 0; i < size(); i++) {
 			// The denial of a node in quarantine does not count, as the node may have
 			// lost the lock
-			votes += (isReply(i, 0) && voter(i).isVoting(now)) ? 1 : 0;
+			votes += (Objects.equals(vote(i), 0L) && voter(i).isVoting(now)) ? 1 : 0;
 		}
 		return quorum().isImpossibleWithout(votes);
-	}
-
-	private boolean isReply(int number, long reply) {
-		Long given = vote(number);
-		return given != null && given == reply;
 	}
 
 	@Override

@@ -17,7 +17,7 @@ class QuarantineTests {
 	 */
 	private static final Duration LONGEST = Duration.ofMillis(30_300);
 
-	private final Quarantine quarantine = Quarantine.of(RedlockSettings.defaults());
+	private final Quarantine quarantine = new Quarantine(RedlockSettings.defaults());
 
 	@Test
 	void restartedNodeWaitsForTheLongestTimeToLiveAndItsDrift() {
@@ -59,7 +59,7 @@ class QuarantineTests {
 
 	@Test
 	void nodesThatPersistEveryWriteVoteAtOnce() {
-		Quarantine none = Quarantine.of(RedlockServers.defaults());
+		Quarantine none = new Quarantine(RedlockServers.defaults());
 		assertThat(none.remaining(Duration.ZERO, null)).isZero();
 		assertThat(none.remaining(Duration.ZERO, Duration.ZERO)).isZero();
 	}

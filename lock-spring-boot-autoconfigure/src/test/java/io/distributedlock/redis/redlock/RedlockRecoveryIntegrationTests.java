@@ -95,7 +95,7 @@ class RedlockRecoveryIntegrationTests {
 				assertThat(node.state()).isEqualTo(NodeStatus.State.QUARANTINED);
 				assertThat(node.quarantine()).isPositive()
 					.isLessThanOrEqualTo(
-							Quarantine.of(RedlockServers.forgetful(MAX_TTL)).remaining(Duration.ZERO, null));
+							new Quarantine(RedlockServers.forgetful(MAX_TTL)).remaining(Duration.ZERO, null));
 			});
 			LockLease lease = template.acquire(SPEC.withWaitTime(Duration.ofSeconds(10)));
 			assertThat(lease.isHeld()).isTrue();
