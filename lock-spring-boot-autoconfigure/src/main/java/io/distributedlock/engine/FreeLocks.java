@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
@@ -28,12 +27,9 @@ final class FreeLocks {
 
 	private final EngineServices services;
 
-	private final Executor completions;
-
 	FreeLocks(EngineServices services, WaitCoordinator waits) {
 		this.services = services;
 		this.waits = waits;
-		this.completions = services.completions();
 	}
 
 	/**
@@ -64,7 +60,7 @@ final class FreeLocks {
 	CompletableFuture<List<LockLease>> acquireAsync(List<LockSpec> specs) {
 		Map<String, Waiter> requests = request(specs, null);
 		CompletableFuture<List<LockLease>> result = new CompletableFuture<>();
-		Runnable end = () -> this.completions.execute(() -> {
+		Runnable end = () -> this.services.completions().execute(() -> {
 			List<LockLease> leases = collect(specs, requests, (spec) -> null);
 			if (!result.complete(leases)) {
 				leases.forEach(ThreadBoundLease::discardAsync);

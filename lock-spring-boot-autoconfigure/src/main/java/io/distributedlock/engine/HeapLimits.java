@@ -10,8 +10,10 @@ import io.distributedlock.LockSpec;
 /**
  * How many waiters, and how many keys of one call, fit into the heap. The limits follow
  * from its maximum size alone, as its current use includes garbage.
+ *
+ * @param heap the maximum size of the heap, in bytes
  */
-final class HeapLimits {
+record HeapLimits(long heap) {
 
 	static final HeapLimits OF_JVM = new HeapLimits(Runtime.getRuntime().maxMemory());
 
@@ -40,12 +42,6 @@ final class HeapLimits {
 	private static final long MEGABYTE = 1 << 20;
 
 	private static final long SMALL_APPLICATION = 32 * MEGABYTE;
-
-	private final long heap;
-
-	HeapLimits(long heap) {
-		this.heap = heap;
-	}
 
 	/**
 	 * Return the number of waiters below which no queue is full.

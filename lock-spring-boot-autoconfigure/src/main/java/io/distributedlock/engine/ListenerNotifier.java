@@ -106,15 +106,11 @@ final class ListenerNotifier {
 	}
 
 	void renewed(HeldLease lease) {
-		if (!isEmpty()) {
-			tell(lease, (listener) -> listener.renewed(lease));
-		}
+		tell(lease, (listener) -> listener.renewed(lease));
 	}
 
 	void renewalFailed(HeldLease lease, @Nullable Throwable failure) {
-		if (!isEmpty()) {
-			tell(lease, (listener) -> listener.renewalFailed(lease, failure));
-		}
+		tell(lease, (listener) -> listener.renewalFailed(lease, failure));
 	}
 
 	private void released(HeldLease lease, ReleaseOutcome outcome) {

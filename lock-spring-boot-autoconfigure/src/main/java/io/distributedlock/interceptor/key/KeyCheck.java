@@ -259,7 +259,7 @@ public final class KeyCheck {
 			this.usedParameters.add(Objects.requireNonNull(this.variables.positionOf(name)));
 			return type;
 		}
-		if (!this.variables.areNamed()) {
+		if (!this.variables.named()) {
 			throw invalid("uses '#%s', but the parameter names of the method are not in its class file".formatted(name),
 					"Compile with -parameters, or use positions: %s.".formatted(this.variables.describe()));
 		}

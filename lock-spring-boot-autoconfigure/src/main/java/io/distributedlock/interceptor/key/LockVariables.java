@@ -20,26 +20,16 @@ import org.springframework.core.ResolvableType;
  * ({@code #p0}, {@code #a0}) and by name. If they collide, the name wins. A parameter for
  * the lease is not a variable, as there is no lease yet.
  *
+ * @param positions the position of the parameter for each variable
+ * @param method the method whose parameter names count
+ * @param userClass the class of the target, which knows type variables
+ * @param named whether the names of the parameters are known, true for a method without
+ * parameters
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-public final class LockVariables {
-
-	private final Map<String, Integer> positions;
-
-	private final Method method;
-
-	private final Class<?> userClass;
-
-	private final boolean named;
-
-	private LockVariables(Map<String, Integer> positions, Method method, Class<?> userClass, boolean named) {
-		this.positions = positions;
-		this.method = method;
-		this.userClass = userClass;
-		this.named = named;
-	}
+public record LockVariables(Map<String, Integer> positions, Method method, Class<?> userClass, boolean named) {
 
 	/**
 	 * Determine the variables of a method.
@@ -67,14 +57,6 @@ public final class LockVariables {
 		}
 		positions.values().removeIf((position) -> isForLease(types[position]));
 		return new LockVariables(positions, method, userClass, names != null);
-	}
-
-	/**
-	 * Return whether the names of the parameters are known.
-	 * @return whether they are known, true for a method without parameters
-	 */
-	boolean areNamed() {
-		return this.named;
 	}
 
 	/**
