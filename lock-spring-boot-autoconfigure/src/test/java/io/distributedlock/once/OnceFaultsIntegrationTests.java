@@ -12,7 +12,6 @@ import java.util.stream.Stream;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockException;
-import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.ReleaseMode;
@@ -33,12 +32,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
@@ -93,13 +92,15 @@ class OnceFaultsIntegrationTests {
 							Duration.ofMinutes(1), Duration.ofMillis(500)));
 		}
 
-		@Test
-		void oneNodeWithTheMarkRefusesADuplicateUnlessAMajorityLacksIt() {
+		// The marks of some earlier releases have no suffix
+		@ParameterizedTest
+		@ValueSource(strings = { "shop@host/1:random#1!", "shop@host/1:random#1" })
+		void oneNodeWithTheMarkRefusesADuplicateUnlessAMajorityLacksIt(String owner) {
 			String id = "id-" + ids.incrementAndGet();
 			String mark = "lock:{once.io.distributedlock.once.OnceFaultsIntegrationTests-Orders.pay::order::%s}"
 				.formatted(id);
 			AtomicInteger runs = new AtomicInteger();
-			this.servers.get(0).cli("SET", mark, "shop@host/1:random#1!", "PX", "120000");
+			this.servers.get(0).cli("SET", mark, owner, "PX", "120000");
 			this.proxies.get(2).cutWhen((request) -> true);
 			await().until(() -> isDuplicate(this.disturbed, id, runs));
 			assertThat(runs).hasValue(0);
@@ -107,20 +108,6 @@ class OnceFaultsIntegrationTests {
 			this.healthy.pay(id, runs);
 			assertThat(runs).hasValue(1);
 			assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> this.healthy.pay(id, runs));
-		}
-
-		@Test
-		void markOfAnEarlierReleaseIsNotOverlookedWhileTheNodeThatDecidesIsAway() {
-			String id = "id-" + ids.incrementAndGet();
-			String mark = "lock:{once.io.distributedlock.once.OnceFaultsIntegrationTests-Orders.pay::order::%s}"
-				.formatted(id);
-			AtomicInteger runs = new AtomicInteger();
-			this.servers.get(0).cli("SET", mark, "shop@host/1:random#1", "PX", "120000");
-			this.proxies.get(2).cutWhen((request) -> true);
-			await().untilAsserted(() -> assertThatExceptionOfType(LockStoreUnavailableException.class)
-				.isThrownBy(() -> this.disturbed.pay(id, runs))
-				.withMessageContaining("2 of 3 nodes replied"));
-			assertThat(runs).hasValue(0);
 		}
 
 	}

@@ -3,10 +3,9 @@ package io.distributedlock.redis.redlock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
@@ -15,9 +14,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Asks all nodes for the state of a lock. The holder is the owner that holds the lock on
- * a majority. The nodes that have not replied might give an owner that majority, but most
- * such owners are only on their way in or out. So the request fails only if that owner is
- * one that must not be overlooked, such as a lock token.
+ * a majority.
+ * <p>
+ * An owner is <em>in doubt</em> if the nodes that have not replied could give it that
+ * majority. Most such owners are only on their way in or out, so a second look follows.
+ * An owner that is in doubt in both looks keeps all other callers out, and counts as the
+ * holder. If it is a lock token, the request fails instead, because it is unknown whether
+ * the lock token is valid.
  * <p>
  * A mark, which records that a call has succeeded, is treated differently. It is written
  * only after the success, so one node that has it is proof enough. It counts as gone only
@@ -35,7 +38,10 @@ final class Inspection extends Ballot<LockState> {
 
 	private final boolean thorough;
 
-	private final Predicate<String> essential;
+	/**
+	 * The owners that were in doubt in the first look, or null if this is the first.
+	 */
+	private final @Nullable List<String> doubtedBefore;
 
 	private final CompletableFuture<LockState> result = new CompletableFuture<>();
 
@@ -43,13 +49,16 @@ final class Inspection extends Ballot<LockState> {
 	 * Create an inspection.
 	 * @param thorough whether to wait for the replies of all nodes until the time is up,
 	 * even if some of them decide. A scan needs that to list each lock only once
-	 * @param essential selects the owners that must not be overlooked
 	 */
-	Inspection(Quorum quorum, String key, boolean thorough, Predicate<String> essential) {
+	Inspection(Quorum quorum, String key, boolean thorough) {
+		this(quorum, key, thorough, null);
+	}
+
+	private Inspection(Quorum quorum, String key, boolean thorough, @Nullable List<String> doubtedBefore) {
 		super(quorum, quorum.voters());
 		this.key = key;
 		this.thorough = thorough;
-		this.essential = essential;
+		this.doubtedBefore = doubtedBefore;
 	}
 
 	/**
@@ -59,14 +68,27 @@ final class Inspection extends Ballot<LockState> {
 	CompletionStage<LockState> start(byte[] lock) {
 		ScriptCall<?, LockState> inspect = quorum().scripts().inspect(this.key, lock);
 		ask(quorum().times().patience(), inspect);
-		return this.result.thenCompose((state) -> isLockTokenInDoubt(state)
-				? new LockTokenExpiry(quorum(), state).start(inspect) : CompletableFuture.completedStage(state));
+		return this.result.thenCompose((state) -> {
+			List<String> doubted = ownersInDoubt();
+			if (!this.thorough && state.holder() == null && !doubted.isEmpty()) {
+				return (this.doubtedBefore == null) ? new Inspection(quorum(), this.key, false, doubted).start(lock)
+						: settle(doubted);
+			}
+			return isExpiryInDoubt(state) ? new LockTokenExpiry(quorum(), state).start(inspect)
+					: CompletableFuture.completedStage(state);
+		});
+	}
+
+	private CompletionStage<LockState> settle(List<String> doubted) {
+		return doubted.stream().anyMatch((owner) -> TokenOwner.parse(owner) != null)
+				? CompletableFuture.failedStage(quorum().notReached(this)) : CompletableFuture.completedStage(
+						replies().filter((state) -> doubted.get(0).equals(state.holder())).findFirst().orElseThrow());
 	}
 
 	/**
 	 * Return whether a lock token holds the lock, and the nodes disagree on its expiry.
 	 */
-	private boolean isLockTokenInDoubt(LockState state) {
+	private boolean isExpiryInDoubt(LockState state) {
 		String holder = state.holder();
 		return !this.thorough && holder != null && TokenOwner.parse(holder) != null
 				&& remaining(holder).stream().anyMatch((time) -> time.minus(state.remaining()).compareTo(JITTER) > 0);
@@ -81,15 +103,10 @@ final class Inspection extends Ballot<LockState> {
 		return count((state) -> state.holder() == null) >= majority();
 	}
 
-	/**
-	 * Return the essential owners that may have a majority, depending on the nodes that
-	 * have not replied. There are none unless a majority has replied.
-	 */
-	List<String> ownersInDoubt() {
-		return replies().map(LockState::holder)
-			.filter((holder) -> holder != null && replyCount() >= majority() && this.essential.test(holder)
-					&& !quorum().isImpossibleWithout(replyCount() - remaining(holder).size()))
-			.map(Objects::requireNonNull)
+	private List<String> ownersInDoubt() {
+		return replies().flatMap((state) -> Stream.ofNullable(state.holder()))
+			.filter((owner) -> !quorum().isImpossibleWithout(replyCount() - remaining(owner).size()))
+			.filter((owner) -> this.doubtedBefore == null || this.doubtedBefore.contains(owner))
 			.toList();
 	}
 
@@ -159,7 +176,7 @@ final class Inspection extends Ballot<LockState> {
 		if (held != null) {
 			this.result.complete(held);
 		}
-		else if (replyCount() >= majority() && ownersInDoubt().isEmpty()) {
+		else if (replyCount() >= majority()) {
 			LockState queue = longestQueue();
 			this.result.complete(new LockState(this.key, null, null, Duration.ZERO, latestToken(), queue.waiters(),
 					queue.waiting()));

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -32,7 +31,6 @@ import io.distributedlock.store.NoteStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.store.StoreStatus;
-import io.distributedlock.store.TokenOwner;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -270,33 +268,8 @@ public final class RedlockLockStore implements LockStore {
 
 	@Override
 	public CompletionStage<LockState> inspect(String key) {
-		return inspect(key, (owner) -> TokenOwner.parse(owner) != null);
-	}
-
-	/**
-	 * {@inheritDoc}
-	 * @hidden
-	 */
-	@InternalApi
-	@Override
-	public CompletionStage<Optional<Duration>> timeLeft(String key) {
-		// No owner may be overlooked. Any of them may be a mark, because the marks of
-		// earlier releases have no suffix
-		return inspect(key, (owner) -> true)
-			.thenApply((state) -> (state.holder() != null) ? Optional.of(state.remaining()) : Optional.empty());
-	}
-
-	/**
-	 * Inspect a lock, and look again if an essential owner is in doubt. An owner that was
-	 * only on its way in or out is no longer in doubt by then.
-	 */
-	private CompletionStage<LockState> inspect(String key, Predicate<String> essential) {
 		Quorum quorum = running();
-		byte[] lock = quorum.scripts().keys().lock(key);
-		Inspection first = new Inspection(quorum, key, false, essential);
-		return first.start(lock)
-			.exceptionallyCompose((failure) -> first.ownersInDoubt().isEmpty() ? CompletableFuture.failedStage(failure)
-					: new Inspection(quorum, key, false, first.ownersInDoubt()::contains).start(lock));
+		return new Inspection(quorum, key, false).start(quorum.scripts().keys().lock(key));
 	}
 
 	@Override
@@ -328,7 +301,10 @@ public final class RedlockLockStore implements LockStore {
 			if (holder == null) {
 				return CompletableFuture.completedStage(state);
 			}
-			return release(new LeaseRequest(key, holder, this.settings.maxTtl())).thenApply((released) -> {
+			LeaseRequest lease = new LeaseRequest(key, holder, this.settings.maxTtl());
+			// A release fails if a node that is away decides whether the owner held the
+			// lock. A second one shows that a majority is free of it
+			return release(lease).exceptionallyCompose((undecided) -> release(lease)).thenApply((released) -> {
 				revoke(quorum, holder);
 				return state;
 			});

@@ -31,7 +31,7 @@ record RedlockScan(Quorum quorum) implements KeyScan.Nodes {
 	 * @return its state, without a holder if the lock was reported for an earlier node
 	 */
 	private CompletionStage<LockState> inspect(KeyScan.Found found) {
-		Inspection inspection = new Inspection(this.quorum, found.key(), true, (owner) -> false);
+		Inspection inspection = new Inspection(this.quorum, found.key(), true);
 		return inspection.start(found.lock()).thenApply((state) -> {
 			String holder = state.holder();
 			boolean first = holder != null && inspection.nodesWith(holder)

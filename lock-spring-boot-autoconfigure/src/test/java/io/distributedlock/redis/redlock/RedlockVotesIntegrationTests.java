@@ -121,7 +121,7 @@ class RedlockVotesIntegrationTests {
 	}
 
 	@Test
-	void voteInTransitIsNoOutageWhileANodeIsAway() {
+	void releasedLockTokenIsInvalidAlthoughAnotherOwnerIsInDoubt() {
 		LockTemplate locks = RedlockServers.template(this.nodes.proxiedStore(RedlockServers.settings()));
 		try {
 			LockToken token = locks.acquire(SPEC).toLockToken(Duration.ofMinutes(1));
@@ -129,7 +129,6 @@ class RedlockVotesIntegrationTests {
 			this.nodes.all().forEach((node) -> node.cli("DEL", "lock:{k}"));
 			this.nodes.server(0).cli("SET", "lock:{k}", REQUEST.owner());
 			this.nodes.proxy(2).cutWhen((request) -> true);
-			assertThat(await(this.store.inspect("k")).holder()).isNull();
 			assertThatExceptionOfType(InvalidLockTokenException.class)
 				.isThrownBy(() -> locks.execute(SPEC, token, LockLease::key));
 		}
@@ -139,11 +138,22 @@ class RedlockVotesIntegrationTests {
 	}
 
 	@Test
-	void lockTokenInTransitIsNoOutageWhileANodeIsAway() {
+	void ownerThatKeepsOthersOutWhileANodeIsAwayIsShownAndCanBeReleasedByForce() {
+		this.nodes.server(0).cli("SET", "lock:{k}", REQUEST.owner(), "EX", "100");
+		this.nodes.proxy(2).cutWhen((request) -> true);
+		assertThat(await(this.store.inspect("k")).holder()).isEqualTo(REQUEST.owner());
+		assertThat(await(this.store.forceRelease("k")).holder()).isEqualTo(REQUEST.owner());
+		assertThat(await(this.store.inspect("k")).holder()).isNull();
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	void ownerInTransitIsNoOutageWhileANodeIsAway(boolean lockToken) {
 		// This loads the script on all nodes, so that each look is one request
 		this.nodes.all().forEach((node) -> node.cli("SET", "lock:{k}", REQUEST.owner()));
 		await(this.store.scan(null, 10));
-		this.nodes.server(0).cli("SET", "lock:{k}", "test@host/1:token#%s.1..".formatted("h".repeat(43)));
+		this.nodes.server(0)
+			.cli("SET", "lock:{k}", lockToken ? "test@host/1:token#%s.1..".formatted("h".repeat(43)) : REQUEST.owner());
 		this.nodes.server(1).cli("DEL", "lock:{k}");
 		this.nodes.proxy(2).cutWhen((request) -> true);
 		// The proxy tests its rules before it passes a request on
