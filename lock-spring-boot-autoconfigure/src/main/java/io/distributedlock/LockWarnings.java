@@ -66,8 +66,9 @@ public final class LockWarnings {
 		if (this.warnings.isFirst(prefix)) {
 			write("The key of the lock '%s*'".formatted(prefix),
 					("the value classes %s and %s give the same key for the same content, so they share one lock. "
-							+ "To keep them apart, use a text with the name of the class, "
-							+ "such as key = \"#id.toString()\" or LockSpec.of(name, id.toString()).")
+							+ "To keep them apart, use their text: LockSpec.of(name, id.toString()), \"#id.toString()\" or "
+							+ "\"#ids.![toString()]\". Do so in all uses of this name, and declare each such parameter "
+							+ "with their common type, as Kotlin otherwise passes only the content.")
 						.formatted(some, others));
 		}
 	}
