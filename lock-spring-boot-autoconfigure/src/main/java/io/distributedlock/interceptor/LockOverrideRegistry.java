@@ -86,13 +86,16 @@ final class LockOverrideRegistry {
 	}
 
 	private String nameOf(String lockName) {
+		return this.byName.containsKey(lockName) ? lockName : similarTo(lockName);
+	}
+
+	private String similarTo(String lockName) {
 		String wanted = uniform(lockName);
-		return this.byName.containsKey(lockName) ? lockName
-				: this.byName.keySet()
-					.stream()
-					.filter((name) -> uniform(name).equals(wanted))
-					.findFirst()
-					.orElse(lockName);
+		return this.byName.keySet()
+			.stream()
+			.filter((name) -> uniform(name).equals(wanted))
+			.findFirst()
+			.orElse(lockName);
 	}
 
 	private static String uniform(String name) {

@@ -149,7 +149,13 @@ final class StaleReadCheck {
 	}
 
 	private static boolean hasSnapshot(List<Connection> connections) {
-		return connections.stream().anyMatch((each) -> !hasAutoCommit(each) && isSnapshot(isolationOf(each)));
+		// This may run in each locked call, so it creates no stream
+		for (Connection connection : connections) {
+			if (!hasAutoCommit(connection) && isSnapshot(isolationOf(connection))) {
+				return true;
+			}
+		}
+		return false;
 	}
 
 	private static boolean isSnapshot(@Nullable Integer isolation) {
