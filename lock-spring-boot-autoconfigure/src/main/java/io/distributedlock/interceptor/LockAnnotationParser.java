@@ -237,6 +237,10 @@ record LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys,
 				&& (JobDefinition.isScheduled(method) || !annotation.getString("key").isEmpty())) {
 			return new JobDefinition(method, (text) -> reader.resolve("schedule", text), this.maxTtl);
 		}
+		if (bySchedule && target.createsBean()) {
+			throw reader.invalid("Its lock would cover only the creation of the bean.", ResultReader.LOCK_THE_WORK,
+					null);
+		}
 		if (bySchedule) {
 			throw reader.invalid(
 					annotation.getMetaTypes().contains(ScheduledLock.class) ? "The method is not @Scheduled."

@@ -1,7 +1,7 @@
 package io.distributedlock.interceptor;
 
 import java.util.List;
-import java.util.stream.Stream;
+import java.util.stream.IntStream;
 
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
@@ -12,6 +12,7 @@ import org.apache.commons.logging.LogFactory;
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.CommandLineRunner;
 import org.springframework.context.ApplicationEvent;
+import org.springframework.core.ResolvableType;
 
 /**
  * Warns of {@code onceFor} without a key on a method with parameters. For
@@ -48,8 +49,9 @@ final class OnceWithoutKey {
 	 */
 	private static boolean hasDataParameter(TargetMethod target) {
 		return !target.implementsAny(ApplicationRunner.class, CommandLineRunner.class)
-				&& Stream.of(target.method().getParameterTypes())
-					.limit(target.parameterCount())
+				&& IntStream.range(0, target.parameterCount())
+					.mapToObj(
+							(i) -> ResolvableType.forMethodParameter(target.method(), i, target.userClass()).toClass())
 					.anyMatch((type) -> !LockVariables.isForLease(type) && !isLifecycleEvent(type));
 	}
 

@@ -311,8 +311,9 @@ record TargetMethod(Method invoked, Method method, Class<?> userClass) {
 	 * work.
 	 */
 	boolean createsBeanForLaterWork() {
-		return createsBean()
-				&& hasAnnotation(".*\\.(integration\\.annotation\\.\\w+|Scheduled|ScheduledLock|PollableBean)");
+		return createsBean() && hasAnnotation(
+				".*\\.(integration\\.annotation\\.(InboundChannelAdapter|ServiceActivator|Transformer|Filter"
+						+ "|Router|Splitter|Aggregator|Bridge\\w+)|Scheduled|ScheduledLock|PollableBean)");
 	}
 
 	private static Stream<Method> interfaceMethods(Method implementation, Class<?> userClass) {

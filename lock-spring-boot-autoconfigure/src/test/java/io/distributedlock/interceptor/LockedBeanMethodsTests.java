@@ -11,6 +11,8 @@ import io.distributedlock.testsupport.OwnLog;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -18,6 +20,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Primary;
 import org.springframework.integration.annotation.InboundChannelAdapter;
+import org.springframework.integration.annotation.Role;
 import org.springframework.integration.annotation.ServiceActivator;
 import org.springframework.scheduling.annotation.Scheduled;
 
@@ -61,10 +64,10 @@ class LockedBeanMethodsTests {
 		}
 	}
 
-	@Test
-	void refusalOfAFunctionBeanNamesTheFormThatWorks() {
-		assertThatExceptionOfType(InvalidLockDefinitionException.class)
-			.isThrownBy(() -> StartWarnings.of(Functions.class))
+	@ParameterizedTest
+	@ValueSource(classes = { Functions.class, Unscheduled.class })
+	void refusalOfABeanMethodNamesTheFormThatWorks(Class<?> type) {
+		assertThatExceptionOfType(InvalidLockDefinitionException.class).isThrownBy(() -> StartWarnings.of(type))
 			.satisfies((ex) -> assertThat(ex.getAction()).contains(REMEDY));
 	}
 
@@ -120,6 +123,7 @@ class LockedBeanMethodsTests {
 
 		@Bean
 		@Primary
+		@Role("leader")
 		@DistributedLock(name = "schema")
 		String schema() {
 			return "";
@@ -151,6 +155,16 @@ class LockedBeanMethodsTests {
 		@DistributedLock(name = "message")
 		Consumer<String> pay() {
 			return new ArrayList<String>()::add;
+		}
+
+	}
+
+	static class Unscheduled {
+
+		@Bean
+		@ScheduledLock(name = "files")
+		@Nullable String source() {
+			return "";
 		}
 
 	}

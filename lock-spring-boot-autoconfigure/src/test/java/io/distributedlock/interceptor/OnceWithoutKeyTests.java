@@ -10,6 +10,7 @@ import org.springframework.boot.ApplicationArguments;
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.CommandLineRunner;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
+import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.PayloadApplicationEvent;
 import org.springframework.context.event.ContextRefreshedEvent;
@@ -32,7 +33,7 @@ class OnceWithoutKeyTests {
 
 	@Test
 	void staysQuietIfArgumentsCannotTellRequestsApartOrAKeyIsGiven() {
-		assertThat(StartWarnings.of(Meant.class, Runner.class)).isEmpty();
+		assertThat(StartWarnings.of(Meant.class, Runner.class, WhenReady.class)).isEmpty();
 	}
 
 	interface Payer<T> {
@@ -91,6 +92,18 @@ class OnceWithoutKeyTests {
 		@DistributedLock(name = "ledger")
 		void keyed(long order) {
 		}
+
+	}
+
+	static class Startup<E extends ApplicationEvent> {
+
+		@DistributedLock(name = "import", onceFor = "10s")
+		void on(E event) {
+		}
+
+	}
+
+	static class WhenReady extends Startup<ApplicationReadyEvent> {
 
 	}
 
