@@ -14,28 +14,29 @@
  * the {@code FiringScheduler} decorates Spring's scheduler, and adds each task with its
  * schedule to the {@code TaskRegistry}, as a {@code PlannedTask}.
  * <p>
- * <b>A run</b> takes these steps, which {@code JobSteps} and {@code PublisherExecution}
- * in package {@code interceptor.call} drive:
+ * <b>A run</b> takes these steps, which package {@code interceptor.call} drives:
+ * {@code JobSteps} for a blocking job, and {@code PublisherExecution} for a reactive one.
  * <ol>
  * <li><b>Fire.</b> The scheduler executes the task, and the {@code PlannedTask} creates a
  * {@code Firing} with the due time. The task of a job's own {@code @Scheduled} binds it
  * to the thread. Any other task is recognized on the {@code SchedulerStack} when it calls
- * the job. A call that no task has made is a <em>call by hand</em>, and claims nothing.
- * <li><b>Begin.</b> The interceptor asks the {@code JobRegistry} for a {@code JobRun}. A
- * job that can have no record gets none, and keeps its lock for a while after each run
- * instead.
+ * the job. A call that no task has made is a <em>call by hand</em>. It takes the same
+ * steps, but needs and claims no due time.
+ * <li><b>Begin.</b> The interceptor asks the {@code JobRegistry} for a {@code JobRun}.
+ * Some jobs cannot have a record, for example those with a shared lock. They get no
+ * {@code JobRun}, and instead keep their lock for a part of the time until the next run.
  * <li><b>Look.</b> The {@code JobRun} reads the record without the lock, and
- * {@code DueTimeClaims} decides whether the due time is still open. If it is not, the
- * call is skipped.
+ * {@code DueTimeClaims} decides whether the due time is still unclaimed. For a fixed rate
+ * or delay, that means that an interval has passed since the last run of any instance. If
+ * it is claimed, the call is skipped. Otherwise the {@code JobRun} removes an idle lock.
  * <li><b>Lock.</b> The interceptor acquires the lock, or skips the call if it is busy.
  * <li><b>Claim.</b> Under the lock, the {@code JobRun} reads the record again, lets
  * {@code DueTimeClaims} decide again, and writes the claim. The store accepts a write
- * only from the holder of the lock.
+ * only from the holder of the lock. A claim is final, even if the run then fails or dies.
  * <li><b>Run.</b> The method runs, and {@code HungRuns} warns if it seems to hang.
- * <li><b>Finish.</b> The {@code JobRun} writes the outcome, and the lock is released.
- * Older versions of the library read no record, so the store keeps the lock a little
- * longer for them. The record marks that lock as <em>idle</em>, and the next run removes
- * it.
+ * <li><b>Finish.</b> The {@code JobRun} writes the outcome, and gives up the lock. Older
+ * versions of the library read no record, so the store does not delete the lock at once,
+ * but lets it expire. The record marks such a lock as <em>idle</em>.
  * </ol>
  * <p>
  * <b>The record</b> is text to the store, whose interface for it is
@@ -55,7 +56,7 @@
  * <p>
  * <b>Threads.</b> This package has none for a job. The steps of a {@code JobRun} return
  * futures, which may complete on a thread of the store. Asking a scheduler about a task
- * can block, so neither those threads nor the timer should do that.
+ * can block, so neither those threads nor the {@code LockTimer} should do that.
  * <p>
  * {@code UnknownSchedules} handles calls whose due time is unknown, and
  * {@code ClockChanges} warns of daylight saving time. Only {@code DueTime} and
