@@ -5,6 +5,8 @@
 	<suppress files="AutoConfiguration\.java$" checks="SpringHideUtilityClassConstructor" />
 	<!-- A record has equals() without defining it -->
 	<suppress files="QueueKey\.java$" checks="EqualsHashCode" />
+	<!-- The engine attaches a check that is no part of the failure -->
+	<suppress files="LockNotAcquiredException\.java$" checks="MutableException" />
 	<suppress files="[\\/](sample-app|benchmarks)[\\/]" checks="MissingJavadocType|SpringJavadoc" />
 	<!-- Programs of one file -->
 	<suppress files="[\\/]\.ci[\\/]" checks="JavadocPackage|SpringJavadoc" />

@@ -28,6 +28,8 @@ public class LockNotAcquiredException extends LockException {
 
 	private final @Nullable String refusal;
 
+	private transient @Nullable Runnable holderCheck;
+
 	/**
 	 * Create the exception.
 	 * @param key the key of the lock
@@ -176,9 +178,33 @@ public class LockNotAcquiredException extends LockException {
 	 */
 	@InternalApi
 	public LockNotAcquiredException restate(String key, Duration waited) {
-		return (this.refusal != null)
+		LockNotAcquiredException restated = (this.refusal != null)
 				? refused(key, waited, this.refusal, this.holder, this.holderMethod, this.heldKeys)
 				: new LockNotAcquiredException(key, waited, this.holder, this.holderMethod, this.heldKeys);
+		restated.holderCheck = this.holderCheck;
+		return restated;
+	}
+
+	/**
+	 * Set what {@link #checkHolder()} runs.
+	 * @param check warns if the holder may be stuck
+	 * @hidden
+	 */
+	@InternalApi
+	public void setHolderCheck(Runnable check) {
+		this.holderCheck = check;
+	}
+
+	/**
+	 * Warn if the holder may be stuck. Call this when it is certain that the caller
+	 * fails, and does not go on without the lock.
+	 * @hidden
+	 */
+	@InternalApi
+	public void checkHolder() {
+		if (this.holderCheck != null) {
+			this.holderCheck.run();
+		}
 	}
 
 }

@@ -32,14 +32,14 @@ class LogMessagesTests {
 	 * warning may come before it.
 	 */
 	private static final Pattern MESSAGE = Pattern
-		.compile("\\b(?:warn|warnWithTrace|error|info|warnOnce|failed|log)\\(\\s*(?:[\\w.()]+,\\s*)*"
+		.compile("\\b(?:warn|warnWithTrace|warnOfHang|error|info|warnOnce|failed|log)\\(\\s*(?:[\\w.()]+,\\s*)*"
 				+ "(?:\"[a-z][^\"]*\"(?:\\s*\\+\\s*[\\w.()]+)?,\\s*)?\\(*\"((?:[^\"\\\\]|\\\\.)*)\"");
 
 	/**
 	 * A logging call whose message is written elsewhere.
 	 */
 	private static final Pattern RELAY = Pattern.compile("(?:logger|warnings)\\s*(?:::(?:warn|error|info)"
-			+ "|\\.(?:warn|warnWithTrace|error|info)\\(\\s*+(?:logger,\\s*+)?+\\(*+[^\"])");
+			+ "|\\.(?:warn|warnWithTrace|warnOfHang|error|info)\\(\\s*+(?:logger,\\s*+)?+\\(*+[^\"])");
 
 	/**
 	 * A message that a class with such a call collects in order to log it later.

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockCaller;
@@ -16,6 +17,8 @@ import io.distributedlock.watch.Waiting;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
+
+import org.springframework.util.StringUtils;
 
 /**
  * Warns of a holder that may hang, and whose lock would then be renewed for ever: it has
@@ -71,8 +74,8 @@ public final class StuckHolders {
 	@SuppressWarnings("FutureReturnValueIgnored")
 	public void waitedInVain(Waiting waiter, Duration ttl, String owner, @Nullable Duration heldFor) {
 		LockSpec spec = waiter.spec();
-		// A caller that goes on without the lock, or a candidate for leader, expects this
-		if (spec.isOptional() || spec.isReleaseAtStop()) {
+		// A candidate for leader expects a long hold
+		if (spec.isReleaseAtStop()) {
 			return;
 		}
 		long now = this.view.nanoTime();
@@ -80,7 +83,7 @@ public final class StuckHolders {
 			Duration held = Duration.ofNanos(now - lease.acquiredAt());
 			if (held.compareTo(lease.expectedHold()) > 0 && !lease.remainingValidity(now).isZero()
 					&& isFirstReport(lease.owner())) {
-				warn(spec, this.lookup.describe(lease), held, lease.thread());
+				warn(spec, this.lookup.describe(lease), held, lease::thread);
 				return;
 			}
 		}
@@ -91,7 +94,7 @@ public final class StuckHolders {
 					: Duration.ofMillis(this.view.timeOfDayAt(now) - holder.since());
 			if (held.compareTo(Objects.requireNonNullElse(holder.expectedHold(), ttl)) > 0
 					&& isFirstReport(holder.owner())) {
-				warn(spec, this.lookup.describe(holder), held, null);
+				warn(spec, this.lookup.describe(holder), held, () -> null);
 			}
 		}));
 	}
@@ -104,18 +107,19 @@ public final class StuckHolders {
 		return first;
 	}
 
-	private void warn(LockSpec spec, LockCaller holder, Duration held, @Nullable Thread thread) {
+	private void warn(LockSpec spec, LockCaller holder, Duration held, Supplier<@Nullable Thread> thread) {
+		boolean hasStack = thread.get() != null;
 		String who = holder.instance() + ((holder.method() != null) ? " in " + holder.method() : "")
-				+ ((holder.thread() != null) ? " on thread '" + holder.thread() + "'" : "");
-		String advice = (thread == null && holder.thread() != null)
+				+ (StringUtils.hasLength(holder.thread()) ? " on thread '" + holder.thread() + "'" : "");
+		String advice = (!hasStack && holder.thread() != null)
 				? " A thread dump of that instance shows what the holder is doing." : "";
 		// A warning with a stack has its own topic, so that one without cannot delay it
-		this.warnings.warn(logger,
+		this.warnings.warnOfHang(logger,
 				("The holder of lock '%s' may be stuck: %s has held it for %d ms, and a caller has waited in vain. "
 						+ "Limit such holds with 'maxHold', or release the lock by force with the endpoint 'locks'.%s")
 					.formatted(LockException.printable(spec.key()), LockException.printable(who), held.toMillis(),
 							advice),
-				((thread != null) ? "stuck thread " : "stuck holder ") + spec.name(), thread);
+				(hasStack ? "stuck thread " : "stuck holder ") + spec.name(), thread);
 	}
 
 }

@@ -70,6 +70,8 @@ final class HeldLease extends RenewableLease implements LockHold {
 
 	private boolean releasedAtStop;
 
+	private volatile boolean detachedByHolder;
+
 	/**
 	 * Why the lease was lost. The field need not be volatile, because it is written
 	 * before {@link #state} changes and read afterwards.
@@ -234,9 +236,19 @@ final class HeldLease extends RenewableLease implements LockHold {
 		return this.releasedAtStop;
 	}
 
+	/**
+	 * Record that the holder has called {@code detach()}. A leader does that, so a long
+	 * hold is no sign of a hang. The interceptor does it, too, for a method that returns
+	 * a future.
+	 */
+	void markDetached() {
+		this.detachedByHolder = method() == null;
+	}
+
 	@Override
 	public Duration expectedHold() {
-		return this.releasedAtStop ? LockSpec.MAX_DURATION : Objects.requireNonNullElse(this.extension, ttl());
+		return (this.releasedAtStop || this.detachedByHolder) ? LockSpec.MAX_DURATION
+				: Objects.requireNonNullElse(this.extension, ttl());
 	}
 
 	/**

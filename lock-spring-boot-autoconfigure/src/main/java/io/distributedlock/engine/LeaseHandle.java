@@ -288,6 +288,7 @@ final class LeaseHandle extends ThreadBoundLease {
 		}
 		if (reclaim(STATE.getAndUpdate(this, (current) -> (current != RELEASED) ? DETACHED : RELEASED)) == ATTACHED) {
 			leaveThread();
+			this.lease.markDetached();
 			this.leases.detach(this.lease);
 		}
 	}

@@ -170,11 +170,11 @@ final class LeaseWatch {
 		long held = now - lease.acquiredAt();
 		if (held >= this.longHold && this.visitedAt - lease.acquiredAt() < this.longHold) {
 			this.services.warnings()
-				.warn(logger,
+				.warnOfHang(logger,
 						("Lock %s has been held for %d ms, which is more than 'distributed-lock.warn-held-longer-than'. "
 								+ "Others cannot have it.")
 							.formatted(lease, Duration.ofNanos(held).toMillis()),
-						"held for long " + lease.name(), lease.thread());
+						"held for long " + lease.name(), lease::thread);
 		}
 	}
 

@@ -273,10 +273,16 @@ final class LockEngine implements StoreListener {
 		}
 		boolean refused = waiter.refusal() != null;
 		String method = this.callers.holderMethod(waiter, holder.owner(), holder.heldForAt(now), !refused);
+		LockNotAcquiredException busy = waiter.notAcquired(now, method, heldKeys);
 		if (!refused && waiter.queueKey().waits() && waiter.isOverdue(now)) {
-			this.stuckHolders.waitedInVain(waiter, waiter.queueKey().ttl(), holder.owner(), holder.heldForAt(now));
+			busy.setHolderCheck(() -> this.stuckHolders.waitedInVain(waiter, waiter.queueKey().ttl(), holder.owner(),
+					holder.heldForAt(now)));
 		}
-		return waiter.notAcquired(now, method, heldKeys);
+		// The interceptor checks the holder itself, if its caller gets an exception
+		if (waiter.spec().method() == null && !waiter.spec().isOptional()) {
+			busy.checkHolder();
+		}
+		return busy;
 	}
 
 	WaitCoordinator waits() {

@@ -7,6 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
@@ -28,7 +30,7 @@ public final class Warnings {
 
 	private static final int DEFAULT_MAX_TOPICS = 200;
 
-	private static final String FRAME = System.lineSeparator() + "\tat ";
+	private static final int MAX_HANGS = 1000;
 
 	private final LockTimer timer;
 
@@ -97,25 +99,29 @@ public final class Warnings {
 	}
 
 	/**
-	 * Warn of a thread that seems to hang, and show its stack below the message. Taking a
-	 * stack can pause the JVM, so the repetitions of a topic take only one, for their
-	 * summary. Do not call this on a thread of the store.
+	 * Warn of work that seems to hang, and show the stack of its thread below the
+	 * message. Taking a stack can pause the JVM, so the repetitions of a topic take only
+	 * one: their summary shows the first work that has not ended by then. Do not call
+	 * this on a thread of the store.
 	 * @param logger the logger
 	 * @param message the message
 	 * @param topic the topic, which is the same for each repetition
-	 * @param thread the thread, or null if there is none to show
+	 * @param thread returns the thread, or null if the work has none or has ended
 	 */
-	public void warn(Log logger, String message, String topic, @Nullable Thread thread) {
-		StringBuilder text = new StringBuilder(message);
-		if (thread != null && !summaryHasStack(topic)) {
-			Stream.of(thread.getStackTrace()).forEach((frame) -> text.append(FRAME).append(frame));
+	public void warnOfHang(Log logger, String message, String topic, Supplier<@Nullable Thread> thread) {
+		if (isRepeated(logger, topic, message, thread)) {
+			logger.debug(message);
 		}
-		warn(logger, text.toString(), topic);
+		else {
+			logger.warn(message + stackOf(thread.get()));
+		}
 	}
 
-	private synchronized boolean summaryHasStack(String topic) {
-		Repetitions known = this.topics.get(sharedTopic(topic));
-		return known != null && known.shown.contains(FRAME);
+	private static String stackOf(@Nullable Thread thread) {
+		return Stream.ofNullable(thread)
+			.flatMap((hung) -> Stream.of(hung.getStackTrace()))
+			.map((frame) -> "%n\tat %s".formatted(frame))
+			.collect(Collectors.joining());
 	}
 
 	/**
@@ -126,7 +132,7 @@ public final class Warnings {
 	 * @param mistake the failure
 	 */
 	public void warnWithTrace(Log logger, String message, String topic, @Nullable Throwable mistake) {
-		if (isRepeated(logger, topic, message)) {
+		if (isRepeated(logger, topic, message, null)) {
 			logger.debug(message, mistake);
 		}
 		else {
@@ -134,16 +140,16 @@ public final class Warnings {
 		}
 	}
 
-	private String sharedTopic(String topic) {
-		return (this.topics.containsKey(topic) || this.topics.size() < this.maxTopics) ? topic : "";
-	}
-
-	private synchronized boolean isRepeated(Log logger, String topic, String message) {
-		String shared = sharedTopic(topic);
+	private synchronized boolean isRepeated(Log logger, String topic, String message,
+			@Nullable Supplier<@Nullable Thread> thread) {
+		String shared = (this.topics.containsKey(topic) || this.topics.size() < this.maxTopics) ? topic : "";
 		Repetitions known = this.topics.get(shared);
 		if (known != null) {
 			known.count++;
-			known.shown = known.shown.contains(FRAME) ? known.shown : message;
+			known.latest = message;
+			if (thread != null && known.hangs.size() < MAX_HANGS) {
+				known.hangs.add(new Hang(message, thread));
+			}
 			return true;
 		}
 		if (this.topics.isEmpty()) {
@@ -160,10 +166,12 @@ public final class Warnings {
 	public void summarize() {
 		for (Repetitions repeated : takeRepeated()) {
 			String others = (repeated.count > 1) ? "and %d more like this ".formatted(repeated.count - 1) : "";
-			int stack = repeated.shown.indexOf(FRAME);
-			repeated.logger.warn(new StringBuilder(repeated.shown)
-				.insert((stack >= 0) ? stack : repeated.shown.length(), " (" + others + "within the last minute)")
-				.toString());
+			Hang shown = repeated.hangs.stream()
+				.filter((hang) -> hang.thread().get() != null)
+				.findFirst()
+				.orElse(new Hang(repeated.latest, () -> null));
+			repeated.logger
+				.warn(shown.message() + " (" + others + "within the last minute)" + stackOf(shown.thread().get()));
 		}
 	}
 
@@ -177,6 +185,9 @@ public final class Warnings {
 		return repeated;
 	}
 
+	private record Hang(String message, Supplier<@Nullable Thread> thread) {
+	}
+
 	/**
 	 * The repetitions since the last warning. Guarded by the {@link Warnings}.
 	 */
@@ -184,12 +195,11 @@ public final class Warnings {
 
 		private final Log logger;
 
+		private final List<Hang> hangs = new ArrayList<>();
+
 		private int count;
 
-		/**
-		 * The message for the summary: the one with a stack, or else the latest.
-		 */
-		private String shown = "";
+		private String latest = "";
 
 		private Repetitions(Log logger) {
 			this.logger = logger;

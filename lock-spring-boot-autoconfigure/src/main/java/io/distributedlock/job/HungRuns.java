@@ -1,6 +1,7 @@
 package io.distributedlock.job;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -96,15 +97,15 @@ public final class HungRuns {
 		if (!this.watched.isEmpty()) {
 			this.sweep.by(this.nanoTime.getAsLong() + CHECK_INTERVAL);
 		}
-		for (Watched call : this.watched) {
+		for (Watched call : List.copyOf(this.watched)) {
 			long elapsed = elapsedMillis(call);
 			if (elapsed >= SHORTEST_MILLIS && elapsed >= 2 * previousMillis(call) && call.holdsUpSchedule(elapsed)
 					&& this.watched.remove(call)) {
-				this.warnings.warn(logger,
+				this.warnings.warnOfHang(logger,
 						("Job '%s' has been running for %d s, and holds up its schedule. If it hangs, restart this "
 								+ "instance, and give its calls timeouts or set its maxHold.")
 							.formatted(LockException.printable(call.spec().key()), elapsed / 1000),
-						"hung " + call.spec().name(), call.thread().get());
+						"hung " + call.spec().name(), call.thread()::get);
 			}
 		}
 	}

@@ -66,7 +66,7 @@ public interface Holding {
 	/**
 	 * Return how long the lease may be held before its holder can count as stuck.
 	 * @return its time to live or a longer extension, or the longest duration of a lock
-	 * if it is meant to last until the application stops
+	 * if it may be meant to last until the application stops
 	 */
 	Duration expectedHold();
 

@@ -7,12 +7,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.stream.Stream;
 
+import io.distributedlock.DistributedLock;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockMode;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.OnContention;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.redis.RedisLockStore;
 import io.distributedlock.redis.redlock.NodeSettings;
 import io.distributedlock.redis.redlock.RedlockLockStore;
@@ -30,6 +33,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.core.task.SimpleAsyncTaskExecutor;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
@@ -171,6 +176,7 @@ class StuckHoldersIntegrationTests {
 			hang(lock("optional"));
 			hang(lock("patient").withTtl(LONG));
 			hang(lock("leader").withReleaseAtStop(true));
+			this.here.acquire(lock("detached-leader")).detach();
 			this.here.acquire(lock("throttled").withMinHold(LONG)).close();
 			this.here.acquire(lock("token")).toLockToken(LONG);
 			this.here.throttle(lock("mark"), LONG);
@@ -185,7 +191,9 @@ class StuckHoldersIntegrationTests {
 			next.join();
 
 			for (LockTemplate locks : List.of(this.here, this.there)) {
-				Stream.of("changing", "patient", "leader", "throttled", "token", "mark", "kept", "extended")
+				Stream
+					.of("changing", "patient", "leader", "detached-leader", "throttled", "token", "mark", "kept",
+							"extended")
 					.forEach((name) -> waitInVain(locks, lock(name)));
 				LockSpec busy = lock("optional");
 				assertThat(locks.tryAcquire(busy)).isEmpty();
@@ -204,6 +212,25 @@ class StuckHoldersIntegrationTests {
 				assertThat(warnings()).isNotEmpty();
 			});
 			assertThat(warnings()).singleElement().asString().contains("optional::42");
+		}
+
+		@Test
+		void annotatedCallWarnsOnlyIfItsCallerGetsAnException() {
+			LockAdvisor advisor = new LockAdvisor(() -> this.here);
+			advisor.setFailureHandler(() -> (reason, invocation) -> null);
+			advisor.setBeanFactory(new DefaultListableBeanFactory());
+			ProxyFactory factory = new ProxyFactory(new Orders());
+			factory.addAdvisor(advisor);
+			Orders orders = (Orders) factory.getProxy();
+			hang(lock("order"));
+			outlastTheTtl();
+			orders.skip();
+			orders.leaveToTheHandler();
+			orders.fallBack(List.of(42), false);
+			assertThat(warnings()).isEmpty();
+			assertThatExceptionOfType(LockNotAcquiredException.class)
+				.isThrownBy(() -> orders.fallBack(List.of(41, 42), true));
+			assertThat(warningsOf("order")).singleElement().asString().contains(".askSupplier(");
 		}
 
 		/**
@@ -257,6 +284,29 @@ class StuckHoldersIntegrationTests {
 
 		private List<String> warningsOf(String name) {
 			return warnings().stream().filter((warning) -> warning.contains("'" + name + "::42'")).toList();
+		}
+
+	}
+
+	static class Orders {
+
+		@DistributedLock(name = "order", key = "'42'", waitTime = "20ms", onContention = OnContention.SKIP)
+		void skip() {
+		}
+
+		@DistributedLock(name = "order", key = "'42'", waitTime = "20ms")
+		void leaveToTheHandler() {
+		}
+
+		@DistributedLock(name = "order", key = "#ids", waitTime = "2s", onContention = OnContention.FALLBACK,
+				fallback = "busy")
+		void fallBack(List<Integer> ids, boolean rethrow) {
+		}
+
+		void busy(List<Integer> ids, boolean rethrow, LockNotAcquiredException reason) {
+			if (rethrow) {
+				throw reason;
+			}
 		}
 
 	}

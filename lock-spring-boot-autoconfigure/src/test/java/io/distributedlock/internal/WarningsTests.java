@@ -2,6 +2,7 @@ package io.distributedlock.internal;
 
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 
 import org.apache.commons.logging.Log;
@@ -87,7 +88,7 @@ class WarningsTests {
 	}
 
 	@Test
-	void stackOfAThreadIsTakenOnlyForTheFirstWarningAndForTheSummary() {
+	void stackIsTakenOnlyForTheFirstHangAndForOneThatLastsUntilTheSummary() {
 		AtomicInteger taken = new AtomicInteger();
 		Thread hung = new Thread() {
 
@@ -98,11 +99,16 @@ class WarningsTests {
 			}
 
 		};
-		Stream.of("one", "two", "three").forEach((message) -> this.warnings.warn(this.log, message, "orders", hung));
+		AtomicReference<Thread> slow = new AtomicReference<>(hung);
+		this.warnings.warnOfHang(this.log, "first", "orders", () -> hung);
+		this.warnings.warnOfHang(this.log, "slow", "orders", slow::get);
+		this.warnings.warnOfHang(this.log, "hung", "orders", () -> hung);
+		this.warnings.warnOfHang(this.log, "slow", "orders", slow::get);
+		slow.set(null);
 		this.warnings.summarize();
-		then(this.log).should().warn("one%n\tat Orders.pay(Orders.java:1)".formatted(), null);
+		then(this.log).should().warn("first%n\tat Orders.pay(Orders.java:1)".formatted());
 		then(this.log).should()
-			.warn("two (and 1 more like this within the last minute)%n\tat Orders.pay(Orders.java:2)".formatted());
+			.warn("hung (and 2 more like this within the last minute)%n\tat Orders.pay(Orders.java:2)".formatted());
 		assertThat(taken).hasValue(2);
 	}
 

@@ -60,7 +60,14 @@ final class FailureDispatcher {
 	@Nullable Object handle(LockException reason, MethodInvocation invocation, LockedCall call) throws Throwable {
 		call.method().passLeases(invocation, List.of());
 		if (reason instanceof LockNotAcquiredException busy) {
-			return handleContention(withCurrentKey(busy, call), invocation, call);
+			try {
+				return handleContention(withCurrentKey(busy, call), invocation, call);
+			}
+			catch (Throwable ex) {
+				// Also if a fallback or a handler has thrown the exception
+				busy.checkHolder();
+				throw ex;
+			}
 		}
 		if (reason instanceof LockStoreException && !(reason instanceof InvalidLockStoreException)) {
 			return handleStoreFailure(reason, invocation, call);
