@@ -1,5 +1,6 @@
 package io.distributedlock.integration;
 
+import java.time.Duration;
 import java.util.concurrent.locks.Lock;
 
 import io.distributedlock.LockOperations;
@@ -15,8 +16,9 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
  * @since 0.1.0
  */
 @SuppressWarnings({ "rawtypes", "unchecked" }) // not generic in Spring Integration 6
-public final class Boot3LockRegistry extends AbstractLockRegistry
-		implements ExpirableLockRegistry, RenewableLockRegistry {
+public final class Boot3LockRegistry implements ExpirableLockRegistry, RenewableLockRegistry {
+
+	private final RegistryLockCache<RegistryLock> locks;
 
 	/**
 	 * Create a registry.
@@ -24,11 +26,11 @@ public final class Boot3LockRegistry extends AbstractLockRegistry
 	 * @param spec the name and the settings of the locks, which must be exclusive
 	 */
 	public Boot3LockRegistry(LockOperations locks, LockSpec spec) {
-		super(locks, spec, false);
+		this(new RegistryLockCache<>(locks, spec, (operations, lock) -> new RegistryLock(operations, lock, false)));
 	}
 
-	private Boot3LockRegistry(Boot3LockRegistry original, boolean releaseAtUnlock) {
-		super(original, releaseAtUnlock);
+	private Boot3LockRegistry(RegistryLockCache<RegistryLock> locks) {
+		this.locks = locks;
 	}
 
 	/**
@@ -40,17 +42,32 @@ public final class Boot3LockRegistry extends AbstractLockRegistry
 	 * @since 0.1.0
 	 */
 	public Boot3LockRegistry withReleaseAtUnlock() {
-		return new Boot3LockRegistry(this, true);
+		return new Boot3LockRegistry(
+				this.locks.withFactory((operations, lock) -> new RegistryLock(operations, lock, true)));
 	}
 
 	@Override
 	public Lock obtain(Object lockKey) {
-		return lockFor(lockKey);
+		return this.locks.obtain(lockKey);
 	}
 
 	@Override
-	RegistryLock createLock(LockOperations locks, LockSpec spec, boolean releaseAtUnlock) {
-		return new RegistryLock(locks, spec, releaseAtUnlock);
+	public void expireUnusedOlderThan(long age) {
+	}
+
+	@Override
+	public void renewLock(Object lockKey) {
+		renewLock(lockKey, this.locks.ttl());
+	}
+
+	@Override
+	public void renewLock(Object lockKey, Duration ttl) {
+		this.locks.obtain(lockKey).renew(ttl);
+	}
+
+	@Override
+	public String toString() {
+		return this.locks.toString();
 	}
 
 }

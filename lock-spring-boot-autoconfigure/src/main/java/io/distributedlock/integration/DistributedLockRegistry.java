@@ -35,8 +35,10 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
  *
  * @since 0.1.0
  */
-public final class DistributedLockRegistry extends AbstractLockRegistry
+public final class DistributedLockRegistry
 		implements ExpirableLockRegistry<DistributedLock>, RenewableLockRegistry<DistributedLock> {
+
+	private final RegistryLockCache<TtlLock> locks;
 
 	/**
 	 * Create a registry.
@@ -44,11 +46,11 @@ public final class DistributedLockRegistry extends AbstractLockRegistry
 	 * @param spec the name and the settings of the locks, which must be exclusive
 	 */
 	public DistributedLockRegistry(LockOperations locks, LockSpec spec) {
-		super(locks, spec, false);
+		this(new RegistryLockCache<>(locks, spec, (operations, lock) -> new TtlLock(operations, lock, false)));
 	}
 
-	private DistributedLockRegistry(DistributedLockRegistry original, boolean releaseAtUnlock) {
-		super(original, releaseAtUnlock);
+	private DistributedLockRegistry(RegistryLockCache<TtlLock> locks) {
+		this.locks = locks;
 	}
 
 	/**
@@ -60,7 +62,8 @@ public final class DistributedLockRegistry extends AbstractLockRegistry
 	 * @since 0.1.0
 	 */
 	public DistributedLockRegistry withReleaseAtUnlock() {
-		return new DistributedLockRegistry(this, true);
+		return new DistributedLockRegistry(
+				this.locks.withFactory((operations, lock) -> new TtlLock(operations, lock, true)));
 	}
 
 	/**
@@ -71,12 +74,39 @@ public final class DistributedLockRegistry extends AbstractLockRegistry
 	 */
 	@Override
 	public DistributedLock obtain(Object lockKey) {
-		return (DistributedLock) lockFor(lockKey);
+		return this.locks.obtain(lockKey);
+	}
+
+	/**
+	 * Do nothing: the registry keeps no locks, however many keys there are.
+	 * @param age has no effect
+	 */
+	@Override
+	public void expireUnusedOlderThan(long age) {
+	}
+
+	/**
+	 * Let the lock last at least for its time to live from now: that of the
+	 * specification, or the default for all locks.
+	 * @throws IllegalStateException if the current thread does not hold the lock
+	 */
+	@Override
+	public void renewLock(Object lockKey) {
+		renewLock(lockKey, this.locks.ttl());
+	}
+
+	/**
+	 * Let the lock last at least for the given time from now.
+	 * @throws IllegalStateException if the current thread does not hold the lock
+	 */
+	@Override
+	public void renewLock(Object lockKey, Duration ttl) {
+		this.locks.obtain(lockKey).renew(ttl);
 	}
 
 	@Override
-	RegistryLock createLock(LockOperations locks, LockSpec spec, boolean releaseAtUnlock) {
-		return new TtlLock(locks, spec, releaseAtUnlock);
+	public String toString() {
+		return this.locks.toString();
 	}
 
 	private static final class TtlLock extends RegistryLock implements DistributedLock {
