@@ -219,6 +219,7 @@ class PendingMarksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void closingContextLogsTheWarningsThatAwaitTheirSummary() {
 		this.store.failure = new LockStoreException("NOPERM", null);
 		this.store.failing = MARKS;
@@ -242,6 +243,7 @@ class PendingMarksTests {
 	}
 
 	@Test
+	@Tag("full")
 	void closingContextIsSilentOfAMarkThatIsStoredWhileItWaits() {
 		this.store.failing = MARKS;
 		// The locks on a store of this class stop only after the other beans
