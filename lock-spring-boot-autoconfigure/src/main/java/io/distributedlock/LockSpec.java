@@ -142,8 +142,11 @@ public final class LockSpec {
 		SpecOptions options = SpecOptions.named(checkName(KeySyntax.checkKey(name)));
 		LockSpec spec = new LockSpec(options.prefix + KeySyntax.checkKey(KeyParts.join(name, key)), options);
 		@Nullable Object[] contents = KeyParts.unboxAll(name, key);
+		if (contents == key) {
+			return spec;
+		}
 		ValueClassKeys.check(spec, ":", Arrays.asList(key));
-		return (contents != key) ? KeySpellings.respell(spec, of(name, contents).key) : spec;
+		return KeySpellings.respell(spec, of(name, contents).key);
 	}
 
 	/**
@@ -190,8 +193,11 @@ public final class LockSpec {
 	public LockSpec withKey(@Nullable Object key) {
 		LockSpec spec = withKey(KeyParts.text(name(), key));
 		Object content = KeyParts.unbox(name(), key);
+		if (content == key) {
+			return spec;
+		}
 		ValueClassKeys.check(this, "", Collections.singletonList(key));
-		return (content != key) ? KeySpellings.respell(spec, withKey(content).key) : spec;
+		return KeySpellings.respell(spec, withKey(content).key);
 	}
 
 	/**
