@@ -83,7 +83,7 @@ public final class StuckHolders {
 			Duration held = Duration.ofNanos(now - lease.acquiredAt());
 			if (held.compareTo(lease.expectedHold()) > 0 && !lease.remainingValidity(now).isZero()
 					&& isFirstReport(lease.owner())) {
-				warn(spec, this.lookup.describe(lease), held, lease::thread);
+				warn(spec, this.lookup.describe(lease), held, lease::threadAtWork);
 				return;
 			}
 		}

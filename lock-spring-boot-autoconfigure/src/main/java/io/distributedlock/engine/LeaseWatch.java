@@ -174,7 +174,7 @@ final class LeaseWatch {
 						("Lock %s has been held for %d ms, which is more than 'distributed-lock.warn-held-longer-than'. "
 								+ "Others cannot have it.")
 							.formatted(lease, Duration.ofNanos(held).toMillis()),
-						"held for long " + lease.name(), lease::thread);
+						"held for long " + lease.name(), lease::threadAtWork);
 		}
 	}
 

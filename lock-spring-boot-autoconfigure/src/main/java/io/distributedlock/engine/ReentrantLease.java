@@ -157,6 +157,11 @@ abstract class ReentrantLease implements Holding {
 		return this.thread;
 	}
 
+	@Override
+	public @Nullable Thread threadAtWork() {
+		return (this.entries > 0) ? this.thread : null;
+	}
+
 	/**
 	 * Detach an entry from the thread. With the last one, the lease belongs to no thread.
 	 * @return whether it was the last

@@ -52,6 +52,12 @@ public interface Holding {
 	@Nullable Thread thread();
 
 	/**
+	 * Return the thread for as long as it has not released the lease, even a lost one.
+	 * @return the thread, or null
+	 */
+	@Nullable Thread threadAtWork();
+
+	/**
 	 * Return the trace of the holder.
 	 * @return its id, or null
 	 */

@@ -129,6 +129,7 @@ class StuckHoldersIntegrationTests {
 		void eachInstanceWarnsOnceOfAStuckHolderAndItsOwnShowsTheStack() {
 			hang(lock("order").forMethod("Orders.reserve(long)"));
 			hang(lock("order").withKey(43));
+			LockLease slow = this.here.acquire(lock("order").withKey(44));
 			hang(lock("catalog").withMode(LockMode.SHARED));
 			this.here.acquireAsync(lock("future")).join();
 			holdAsAnEarlierRelease("earlier");
@@ -160,14 +161,17 @@ class StuckHoldersIntegrationTests {
 			assertThat(warningsOf("catalog")).hasSize(2).last().asString().contains(".askSupplier(");
 			assertThat(warningsOf("future")).hasSize(2).noneMatch((warning) -> warning.contains("thread"));
 
-			// Further keys of a name are summed up, here by the stop
+			// Further keys of a name are summed up, here by the stop. The summary shows
+			// one that still hangs
+			assertThat(this.here.acquireAsync(lock("order").withKey(44))).failsWithin(LONG);
+			slow.close();
 			waitInVain(this.here, lock("order").withKey(43));
 			assertThat(warnings()).noneMatch((warning) -> warning.contains("order::43"));
 			this.here.stop();
 			assertThat(warnings()).filteredOn((warning) -> warning.contains("within the last minute"))
 				.singleElement()
 				.asString()
-				.contains("order::43", ".askSupplier(");
+				.contains("order::43", "1 more like this", ".askSupplier(");
 		}
 
 		@Test
