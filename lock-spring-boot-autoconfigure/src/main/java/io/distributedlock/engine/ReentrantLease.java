@@ -159,7 +159,7 @@ abstract class ReentrantLease implements Holding {
 
 	@Override
 	public @Nullable Thread threadAtWork() {
-		return (this.entries > 0) ? this.thread : null;
+		return isEntered() ? this.thread : null;
 	}
 
 	/**

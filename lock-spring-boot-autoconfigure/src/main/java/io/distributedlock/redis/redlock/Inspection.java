@@ -69,8 +69,8 @@ final class Inspection extends Ballot<LockState> {
 		ScriptCall<?, LockState> inspect = quorum().scripts().inspect(this.key, lock);
 		ask(quorum().times().patience(), inspect);
 		return this.result.thenCompose((state) -> {
-			List<String> doubted = ownersInDoubt();
-			if (!this.thorough && state.holder() == null && !doubted.isEmpty()) {
+			List<String> doubted = (this.thorough || state.holder() != null) ? List.of() : ownersInDoubt();
+			if (!doubted.isEmpty()) {
 				return (this.doubtedBefore == null) ? new Inspection(quorum(), this.key, false, doubted).start(lock)
 						: settle(doubted);
 			}
