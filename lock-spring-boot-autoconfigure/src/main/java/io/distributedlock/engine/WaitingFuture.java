@@ -110,7 +110,8 @@ final class WaitingFuture<T> extends CompletableFuture<T> {
 
 	/**
 	 * Fail this future if a thread of the store or the timer is about to block for it.
-	 * Merely throwing would leave the wait running, and nobody would release its lease.
+	 * Merely throwing would leave the wait running, and its lease would never be
+	 * released.
 	 */
 	private void refuseToBlockLocks() {
 		if (!isDone() && LockThreads.isCurrent()) {

@@ -174,7 +174,8 @@ final class ReactiveHold {
 	}
 
 	private boolean mayEnter(LockSpec next) {
-		// Nobody waits for a shared lease: readers enter at once, and enter() refuses a
+		// No caller waits for a shared lease: readers enter at once, and enter() refuses
+		// a
 		// writer
 		boolean shared = this.root != null && this.root.permits() == Integer.MAX_VALUE;
 		return shared || (!this.resting && (this.inner == 0 || (this.innerAreReaders && isReader(next))));

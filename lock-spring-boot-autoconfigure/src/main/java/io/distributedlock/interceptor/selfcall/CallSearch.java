@@ -208,7 +208,7 @@ final class CallSearch {
 		List<Value> arguments = call.arguments();
 		if (!call.isInvocation()) {
 			// A callback that is stored or returned is followed without locks, because
-			// whoever gets it may run it at any time
+			// the code that gets it may run it at any time
 			run(arguments.get(arguments.size() - 1), List.of(),
 					new Caller(caller.entry(), HeldLocks.NONE, caller.place()));
 			return;

@@ -62,7 +62,7 @@ record HeldLocks(Map<String, Integer> annotated, Map<Safeguard, Set<String>> saf
 	/**
 	 * Return whether a call is as safe as if the proxy had taken a lock for it. A lock
 	 * from {@code LockOperations} is accepted unless it is known to have another name,
-	 * because whoever takes a lock in code has thought of the proxy.
+	 * because the author of such code has thought of the proxy.
 	 * @param lock the lock of the method that is called
 	 * @param method that method
 	 * @param arguments its receiver and arguments
