@@ -337,6 +337,11 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 		if (waiter.blocksWithoutLimit()) {
 			return false;
 		}
+		// A busy mark counts as stored, so only the store may call it busy. Each request
+		// for a mark comes from a holder, which bounds their number
+		if (waiter.spec().isMark()) {
+			return false;
+		}
 		boolean observed = this.services.listeners().observe(waiter.spec());
 		if (this.queues.length(waiter.queueKey()) < HeapLimits.OF_JVM.queueLimit(this.queues.waiting(), observed)) {
 			return false;
