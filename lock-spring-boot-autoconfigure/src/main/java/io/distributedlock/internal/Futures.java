@@ -103,11 +103,17 @@ public final class Futures {
 	 */
 	public static String reason(Throwable failure) {
 		Throwable cause = unwrapAll(failure);
-		if (cause instanceof TimeoutException) {
-			return "the store gave no reply in time";
-		}
-		String message = cause.getMessage();
-		return (message != null && !message.isBlank()) ? message : cause.getClass().getSimpleName();
+		return (cause instanceof TimeoutException) ? "the store gave no reply in time" : message(cause);
+	}
+
+	/**
+	 * Return the message of an exception, or the name of its class if it has none.
+	 * @param failure the exception
+	 * @return text for a message
+	 */
+	public static String message(Throwable failure) {
+		String message = failure.getMessage();
+		return (message != null && !message.isBlank()) ? message : failure.getClass().getSimpleName();
 	}
 
 }

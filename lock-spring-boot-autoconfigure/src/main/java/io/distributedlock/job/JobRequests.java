@@ -126,9 +126,9 @@ final class JobRequests {
 					return CompletableFuture.completedFuture(request)
 						.thenComposeAsync((again) -> request(again, repeatUntil), AFTER_PAUSE);
 				}
-				String message = "The record of job '%s' is not available: %s. Check the lock store.".formatted(
-						LockException.printable(this.key),
-						(cause instanceof TimeoutException) ? "no reply within " + this.timeout : cause.getMessage());
+				String message = "The record of job '%s' is not available: %s. Check the lock store."
+					.formatted(LockException.printable(this.key), (cause instanceof TimeoutException)
+							? "no reply within " + this.timeout : Futures.message(cause));
 				throw temporary ? new LockStoreUnavailableException(message, cause)
 						: new LockStoreException(message, cause);
 			});

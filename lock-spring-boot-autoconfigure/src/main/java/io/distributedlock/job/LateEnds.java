@@ -68,7 +68,7 @@ final class LateEnds {
 	}
 
 	private static String reason(@Nullable Throwable failure) {
-		return (failure != null) ? String.valueOf(Futures.unwrap(failure).getMessage()) : "it has lost its lock";
+		return (failure != null) ? Futures.message(Futures.unwrap(failure)) : "it has lost its lock";
 	}
 
 	/**

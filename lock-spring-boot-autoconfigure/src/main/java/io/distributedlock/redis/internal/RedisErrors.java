@@ -161,7 +161,7 @@ public final class RedisErrors {
 	}
 
 	private static String whyNotConnected(Throwable failure) {
-		String message = String.valueOf(failure.getMessage());
+		String message = Futures.message(failure);
 		return message.contains(CLOSED_IN_HANDSHAKE)
 				? message + " during the handshake. The server is silent, expects TLS, "
 						+ "or is a proxy that disconnects on HELLO or CLIENT, as twemproxy does"
@@ -211,7 +211,7 @@ public final class RedisErrors {
 		if (failure instanceof CancellationException) {
 			return "the connection was lost";
 		}
-		String message = String.valueOf(failure.getMessage());
+		String message = Futures.message(failure);
 		String remedy = REMEDIES_OF_ADDRESSES.get(code(message));
 		return (remedy != null) ? withoutFullStop(message) + ". " + remedy : message;
 	}

@@ -503,10 +503,10 @@ final class Node {
 		return isSlow(now) ? status(NodeStatus.State.SLOW, 0, "slow") : status(NodeStatus.State.UP, 0, null);
 	}
 
-	private static String describe(Throwable failure) {
+	static String describe(Throwable failure) {
 		return (failure instanceof TimeoutException || failure instanceof RedisCommandTimeoutException)
 				? "the handshake timed out; raise 'distributed-lock.response-timeout' if the node is far away"
-				: String.valueOf(failure.getMessage());
+				: Futures.message(failure);
 	}
 
 	private boolean isSlow(long now) {

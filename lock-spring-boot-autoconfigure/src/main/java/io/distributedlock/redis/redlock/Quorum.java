@@ -393,7 +393,7 @@ final class Quorum {
 		for (int i = 0; i < ballot.size(); i++) {
 			Throwable failure = ballot.failure(i);
 			if (failure != null) {
-				reasons.put(ballot.voter(i).node(), String.valueOf(failure.getMessage()));
+				reasons.put(ballot.voter(i).node(), Futures.message(failure));
 			}
 			else {
 				reasons.put(ballot.voter(i).node(), (ballot.vote(i) != null) ? "" : ballot.whyMissing(i));
