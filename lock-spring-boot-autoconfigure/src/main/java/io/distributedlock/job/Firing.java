@@ -41,6 +41,11 @@ public final class Firing {
 	private final @Nullable Route route;
 
 	/**
+	 * The class of a wrapper around the task, if that is why the due time is unknown.
+	 */
+	private final @Nullable String wrapper;
+
+	/**
 	 * Create a firing.
 	 * @param due the due time in milliseconds: since 1970 for a trigger, and since the
 	 * task was scheduled for a fixed rate or delay
@@ -58,9 +63,14 @@ public final class Firing {
 		this.attempts = new AttemptHistory();
 		this.round = 0;
 		this.route = null;
+		this.wrapper = null;
 	}
 
 	private Firing(Firing original, Task task, int round, @Nullable Route route) {
+		this(original, task, round, route, original.wrapper);
+	}
+
+	private Firing(Firing original, Task task, int round, @Nullable Route route, @Nullable String wrapper) {
 		this.task = task;
 		this.due = original.due;
 		this.clock = original.clock;
@@ -69,6 +79,7 @@ public final class Firing {
 		this.attempts = original.attempts;
 		this.round = round;
 		this.route = route;
+		this.wrapper = wrapper;
 	}
 
 	/**
@@ -143,6 +154,13 @@ public final class Firing {
 	}
 
 	/**
+	 * Return the same execution, whose due time is unknown because of a wrapper.
+	 */
+	Firing hiddenBy(String wrapperClass) {
+		return new Firing(this, this.task, this.round, this.route, wrapperClass);
+	}
+
+	/**
 	 * Return the firing of a {@link Retry} of the same due time.
 	 */
 	Firing nextRound() {
@@ -159,6 +177,10 @@ public final class Firing {
 
 	@Nullable Route route() {
 		return this.route;
+	}
+
+	@Nullable String wrapper() {
+		return this.wrapper;
 	}
 
 	Task task() {

@@ -70,11 +70,29 @@ final class SchedulerStack {
 				do {
 					index--;
 				}
-				while (index > 0 && caller.equals(METHOD) && isOfPlatform(this.frames.get(index)));
+				while (index > 0 && leadsToCode(caller, this.frames.get(index)));
 				return index;
 			}
 		}
 		return -1;
+	}
+
+	/**
+	 * Return whether a frame only leads from a class of Spring to the code of a task.
+	 * Spring calls a method by reflection, and other code through its wrappers, which may
+	 * have further methods than {@code run}.
+	 */
+	private static boolean leadsToCode(String caller, StackFrame frame) {
+		return caller.equals(METHOD) ? isOfPlatform(frame)
+				: !frame.getMethodName().equals("run") || TaskWrappers.OF_JVM.hasCodeIn(frame.getDeclaringClass());
+	}
+
+	/**
+	 * Return the frames through which the thread has come to its {@link #entry()}.
+	 */
+	List<StackFrame> beforeEntry() {
+		int index = indexOfEntry();
+		return (index >= 0) ? this.frames.subList(index + 1, this.frames.size()) : List.of();
 	}
 
 	/**

@@ -16,8 +16,8 @@ import org.springframework.scheduling.support.ScheduledMethodRunnable;
 import org.springframework.util.ClassUtils;
 
 /**
- * The application's code inside a scheduled task, without the wrappers that Spring puts
- * around it. It gives the task a name, and recognizes the task on a stack.
+ * The application's code inside a scheduled task, without its {@link TaskWrappers}. It
+ * gives the task a name, and recognizes the task on a stack.
  *
  * @param task the task as the registrar passes it to the scheduler
  * @param content the {@code Runnable} of the application, or that of Spring for a
@@ -39,28 +39,22 @@ record TaskCode(Runnable task, Runnable content, @Nullable Task tracker) {
 			+ "ScheduledAnnotationReactiveSupport$SubscribingRunnable";
 
 	static TaskCode of(Runnable task) {
-		Runnable inner = task;
-		Task tracker = null;
-		try {
-			// Spring has no accessor for the wrapped task. ShedLock and OpenTelemetry
-			// read the same field
-			while (inner.getClass().getName().equals(TRACKING)) {
-				inner = (Runnable) read(inner, "runnable");
-			}
-			if (task.getClass().getName().equals(TRACKING)) {
-				tracker = (Task) read(task, "this$0");
-			}
-		}
-		catch (ReflectiveOperationException | RuntimeException ex) {
-			LogFactory.getLog(TaskCode.class).debug("The code of a scheduled task is unknown", ex);
-		}
-		return new TaskCode(task, inner, tracker);
+		return new TaskCode(task, TaskWrappers.OF_JVM.unwrap(task), trackerOf(task));
 	}
 
-	private static Object read(Object object, String name) throws ReflectiveOperationException {
-		Field field = object.getClass().getDeclaredField(name);
-		field.setAccessible(true);
-		return field.get(object);
+	private static @Nullable Task trackerOf(Runnable task) {
+		if (!task.getClass().getName().equals(TRACKING)) {
+			return null;
+		}
+		try {
+			Field field = task.getClass().getDeclaredField("this$0");
+			field.setAccessible(true);
+			return (Task) field.get(task);
+		}
+		catch (ReflectiveOperationException | RuntimeException ex) {
+			LogFactory.getLog(TaskCode.class).debug("The executions of a scheduled task are unknown", ex);
+			return null;
+		}
 	}
 
 	/**
@@ -125,8 +119,8 @@ record TaskCode(Runnable task, Runnable content, @Nullable Task tracker) {
 	 * tasks apart if they have the same one.
 	 */
 	Method entry() {
-		return (this.content instanceof ScheduledMethodRunnable method) ? method.getMethod() : ClassUtils
-			.getMostSpecificMethod(ClassUtils.getMethod(Runnable.class, "run"), this.content.getClass());
+		return (this.content instanceof ScheduledMethodRunnable method) ? method.getMethod()
+				: ClassUtils.getMostSpecificMethod(TaskWrappers.RUN, this.content.getClass());
 	}
 
 	boolean isEnteredAt(StackFrame frame) {

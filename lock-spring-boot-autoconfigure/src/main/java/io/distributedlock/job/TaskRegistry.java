@@ -141,7 +141,9 @@ final class TaskRegistry {
 	Firing firing(SchedulerStack stack) {
 		Firing firing = ofUntouchedTask(stack);
 		if (firing == null) {
-			return Firing.withoutDueTime(stack.kind(this::isAnyExecuting));
+			Firing unknown = Firing.withoutDueTime(stack.kind(this::isAnyExecuting));
+			String wrapper = wrapperOn(stack);
+			return (wrapper != null) ? unknown.hiddenBy(wrapper) : unknown;
 		}
 		if (firing.kind() != Kind.BY_HAND && stack.endsWithExecution()) {
 			// Bind the firing until the thread ends, so that its later calls keep this
@@ -170,6 +172,24 @@ final class TaskRegistry {
 		boolean certain = firings.size() == 1 || (!firings.isEmpty() && firings.stream()
 			.allMatch((each) -> each.kind() == Kind.CRON && Objects.equals(each.dueTime(), firings.get(0).dueTime())));
 		return certain ? firings.get(0) : null;
+	}
+
+	/**
+	 * Return the name of a task that has run another task on this thread, and so hides
+	 * that one. It may only be named in a warning, because it could be a task that starts
+	 * others by hand.
+	 */
+	private @Nullable String wrapperOn(SchedulerStack stack) {
+		return stack.beforeEntry()
+			.stream()
+			.flatMap((frame) -> this.untouched.values()
+				.stream()
+				.flatMap((alike) -> alike.stream().limit(1))
+				.map(PlannedTask::code)
+				.filter((code) -> code.methodName() == null && code.isEnteredAt(frame)))
+			.map(TaskCode::name)
+			.findFirst()
+			.orElse(null);
 	}
 
 	private boolean isAnyExecuting() {

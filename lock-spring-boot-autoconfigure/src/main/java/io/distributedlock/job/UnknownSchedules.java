@@ -18,6 +18,12 @@ final class UnknownSchedules {
 	// Applications have set the level of this logger
 	private static final Log logger = LogFactory.getLog("io.distributedlock.job.Jobs");
 
+	private static final String ORDER_THE_CONFIGURERS = "Give each SchedulingConfigurer that sets a scheduler an "
+			+ "@Order, and declare the job in an auto-configured context.";
+
+	private static final String USE_THE_REGISTRAR = "Call it on the thread of a @Scheduled method, or of a task that a "
+			+ "SchedulingConfigurer adds to the registrar. With any other scheduler, set its minHold.";
+
 	private static final Task BY_HAND = new Task(Kind.BY_HAND, 0, 0, 0);
 
 	/**
@@ -38,9 +44,8 @@ final class UnknownSchedules {
 		}
 		if (job.hasSchedule() && kind == Kind.UNKNOWN) {
 			if (this.warnings.isFirst("scheduler " + spec.name())) {
-				logger.warn(("The due times of job '%s' are unknown, so an instance that fires late may repeat a run. "
-						+ "Give each SchedulingConfigurer that sets a scheduler an @Order, and declare the job in an auto-configured context.")
-					.formatted(spec.name()));
+				logger.warn("The due times of job '%s' are unknown, so an instance that fires late may repeat a run. %s"
+					.formatted(spec.name(), remedy(firing, ORDER_THE_CONFIGURERS)));
 			}
 			return firing;
 		}
@@ -50,11 +55,16 @@ final class UnknownSchedules {
 		}
 		if (this.warnings.isFirst("scheduler " + spec.name())) {
 			logger.warn(("Job '%s' is called by a task whose due times are unknown, so several instances may run it "
-					+ "for one due time. Call it on the thread of a @Scheduled method, or of a task that a "
-					+ "SchedulingConfigurer adds to the registrar. With any other scheduler, set its minHold.")
-				.formatted(spec.name()));
+					+ "for one due time. %s")
+				.formatted(spec.name(), remedy(firing, USE_THE_REGISTRAR)));
 		}
 		return firing.as((kind == Kind.UNCERTAIN) ? BY_HAND : this.repeating);
+	}
+
+	private static String remedy(Firing firing, String withoutWrapper) {
+		return (firing.wrapper() != null) ? ("Its task is wrapped in %s. Schedule the task without that wrapper. "
+				+ "To run code around each task, give the scheduler a TaskDecorator.")
+			.formatted(firing.wrapper()) : withoutWrapper;
 	}
 
 }

@@ -12,7 +12,8 @@
  * <b>At the start,</b> each job is added to the {@code JobRegistry}, the one bean of this
  * package, as a {@code JobDefinition}. Spring does not tell a task when it was due. So
  * the {@code FiringScheduler} decorates Spring's scheduler, and adds each task with its
- * schedule to the {@code TaskRegistry}, as a {@code PlannedTask}.
+ * schedule to the {@code TaskRegistry}, as a {@code PlannedTask}. Its {@code TaskCode} is
+ * what remains without the {@code TaskWrappers} of Spring and of tracing agents.
  * <p>
  * <b>A run</b> takes these steps, which package {@code interceptor.call} drives:
  * {@code JobSteps} for a blocking job, and {@code PublisherExecution} for a reactive one.
