@@ -22,6 +22,7 @@ final class ReflectionRuntimeHints implements RuntimeHintsRegistrar {
 			"io.netty.util.concurrent.FastThreadLocalThread", "jakarta.persistence.EntityManager",
 			"kotlinx.coroutines.reactor.MonoKt", "org.hibernate.Session", "org.mybatis.spring.SqlSessionHolder",
 			"org.quartz.JobDetail", "org.slf4j.MDC", "org.springframework.cloud.stream.function.StreamBridge",
+			"org.springframework.data.redis.listener.KeyspaceEventMessageListener",
 			"org.springframework.jdbc.datasource.ConnectionHolder",
 			"org.springframework.messaging.handler.annotation.MessageMapping",
 			"org.springframework.orm.jpa.EntityManagerHolder",
@@ -49,6 +50,7 @@ final class ReflectionRuntimeHints implements RuntimeHintsRegistrar {
 		registerWebServers(hints, classLoader);
 		registerServerPools(hints, classLoader);
 		registerPrivateFields(hints, classLoader);
+		getters(hints, classLoader, "java.lang.Runnable", "run");
 	}
 
 	/**
@@ -100,8 +102,8 @@ final class ReflectionRuntimeHints implements RuntimeHintsRegistrar {
 	}
 
 	/**
-	 * Register the fields that {@code TaskCode}, {@code ClockChanges} and
-	 * {@code LoadedCollection} use.
+	 * Register the fields that {@code TaskCode}, {@code TaskWrappers},
+	 * {@code ClockChanges} and {@code LoadedCollection} use.
 	 */
 	private static void registerPrivateFields(RuntimeHints hints, @Nullable ClassLoader classLoader) {
 		fields(hints, classLoader, "org.springframework.scheduling.config.Task$OutcomeTrackingRunnable", "runnable",

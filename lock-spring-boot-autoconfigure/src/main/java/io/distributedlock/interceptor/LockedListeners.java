@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
@@ -14,6 +15,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.OnContention;
@@ -48,6 +50,8 @@ final class LockedListeners {
 
 	private static final String CLOUD_STREAM = "org.springframework.cloud.stream.function.StreamBridge";
 
+	private static final String KEYSPACE_LISTENER = "org.springframework.data.redis.listener.KeyspaceEventMessageListener";
+
 	private static final String TRANSACTION_LISTENER = "org.springframework.transaction.event.TransactionalEventListener";
 
 	private static final String NEVER_RUNS = "It is a fenced @TransactionalEventListener, but does not suspend the "
@@ -78,6 +82,30 @@ final class LockedListeners {
 					+ "Use THROW. To drop duplicates, use onceFor with a fallback that throws its reason unless that "
 					+ "is a DuplicateCallException.")
 				.formatted(LockedMethod.describe(method))));
+	}
+
+	/**
+	 * Warn of the callbacks of Spring Data's listeners for keyspace events. Such a
+	 * listener gives {@code this} to its container, and not its proxy.
+	 */
+	static void reportBypassedProxies(List<DeclaredLock> locks) {
+		locks.stream()
+			.map(DeclaredLock::target)
+			.filter(LockedListeners::receivesKeyspaceEvents)
+			.map(TargetMethod::method)
+			.distinct()
+			.forEach((method) -> logger
+				.warn(("%s gets the events of Redis WITHOUT its lock, because a KeyspaceEventMessageListener registers "
+						+ "itself and not its proxy. Let it check the prefix of the key first, and then call a locked "
+						+ "method of another bean. A lock before that check would also be taken for the keys of locks, "
+						+ "which expire, too. See 'An expired Redis key' in docs/recipes.md.")
+					.formatted(LockedMethod.describe(method))));
+	}
+
+	private static boolean receivesKeyspaceEvents(TargetMethod target) {
+		return Set.of("onMessage", "doHandleMessage", "publishEvent").contains(target.method().getName())
+				&& Stream.<Class<?>>iterate(target.userClass(), Objects::nonNull, Class::getSuperclass)
+					.anyMatch((type) -> type.getName().equals(KEYSPACE_LISTENER));
 	}
 
 	private static boolean receivesMessages(TargetMethod target) {

@@ -28,6 +28,9 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.event.EventListener;
+import org.springframework.data.redis.connection.Message;
+import org.springframework.data.redis.listener.KeyExpirationEventMessageListener;
+import org.springframework.data.redis.listener.RedisMessageListenerContainer;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.scheduling.annotation.Async;
@@ -68,6 +71,14 @@ class LockedListenersTests {
 		assertThat(StartWarnings.of(beans, Map.of(), types).lines()).satisfiesExactly(
 				(warning) -> assertThat(warning).contains("SkippingConsumer.accept(String) is a message listener"),
 				(warning) -> assertThat(warning).contains("SkippingFunction.apply(String) is a message listener"));
+	}
+
+	@Test
+	void warnsOfLocksOnTheCallbacksOfAListenerThatRegistersItself() {
+		assertThat(StartWarnings.of(Expiries.class, Consumers.class).lines())
+			.filteredOn((line) -> line.contains("gets the events of Redis WITHOUT its lock"))
+			.satisfiesExactlyInAnyOrder((line) -> assertThat(line).contains("Expiries.onMessage("),
+					(line) -> assertThat(line).contains("Expiries.doHandleMessage("));
 	}
 
 	@Test
@@ -179,6 +190,28 @@ class LockedListenersTests {
 					null, "java/lang/Object", null);
 			byte[] code = writer.toByteArray();
 			defineClass("org.springframework.cloud.stream.function.StreamBridge", code, 0, code.length);
+		}
+
+	}
+
+	static class Expiries extends KeyExpirationEventMessageListener {
+
+		Expiries(RedisMessageListenerContainer container) {
+			super(container);
+		}
+
+		@Override
+		@DistributedLock(name = "expired", key = "#message.toString()")
+		public void onMessage(Message message, byte[] pattern) {
+		}
+
+		@Override
+		@DistributedLock(name = "handled", key = "#message.toString()")
+		protected void doHandleMessage(Message message) {
+		}
+
+		@DistributedLock(name = "sweep")
+		void calledByAnotherBean() {
 		}
 
 	}
