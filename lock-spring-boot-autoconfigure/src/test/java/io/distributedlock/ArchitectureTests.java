@@ -18,6 +18,7 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaConstructor;
 import com.tngtech.archunit.core.domain.JavaMember;
+import com.tngtech.archunit.core.domain.JavaMethod;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
 import com.tngtech.archunit.junit.AnalyzeClasses;
@@ -29,6 +30,9 @@ import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
 import org.jspecify.annotations.NullMarked;
 
+import org.springframework.aop.Advisor;
+import org.springframework.aop.framework.AopInfrastructureBean;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -80,6 +84,8 @@ class ArchitectureTests {
 	private static final String TRANSACTION = API + ".transaction..";
 
 	private static final String[] WATCHERS = { API + ".callers..", API + ".deadlock..", API + ".pool.." };
+
+	private static final String EARLY_CONFIGURATION = API + ".autoconfigure.EarlyConfiguration";
 
 	private static final String WALL_CLOCK = API + ".redis.redlock.WallClock";
 
@@ -252,10 +258,35 @@ class ArchitectureTests {
 		.areAnnotatedWith(Bean.class)
 		.and()
 		.haveRawReturnType(assignableTo(BeanPostProcessor.class).or(assignableTo(BeanFactoryPostProcessor.class)))
+		.and()
+		.areDeclaredInClassesThat()
+		.areNotAssignableTo(EARLY_CONFIGURATION)
 		.should()
 		.beStatic()
 		.because("other beans would be created too early")
 		.allowEmptyShould(true);
+
+	@ArchTest
+	static void earlyBeansHaveNoParametersThatSpringMustResolve(JavaClasses classes) {
+		assertThat(beanMethods(classes).filter((method) -> method.getOwner().isAssignableTo(EARLY_CONFIGURATION)
+				|| Stream.of(BeanPostProcessor.class, BeanFactoryPostProcessor.class, Advisor.class)
+					.anyMatch(method.getRawReturnType()::isAssignableTo)))
+			.isNotEmpty()
+			.allMatch((method) -> method.getRawParameterTypes()
+				.stream()
+				.allMatch((type) -> type.isEquivalentTo(ObjectProvider.class)));
+	}
+
+	/**
+	 * Spring cannot extend a final class, so the start would fail if an aspect of the
+	 * application matched such a bean.
+	 */
+	@ArchTest
+	static void finalBeansAreHiddenFromAspects(JavaClasses classes) {
+		assertThat(beanMethods(classes).flatMap((method) -> Stream.of(method.getOwner(), method.getRawReturnType()))
+			.filter((type) -> type.getModifiers().contains(JavaModifier.FINAL))).isNotEmpty()
+			.allMatch((type) -> Stream.of(AopInfrastructureBean.class, Advisor.class).anyMatch(type::isAssignableTo));
+	}
 
 	@ArchTest
 	static final ArchRule conditionalOnClassIsNotUsedOnMethods = noMethods().should()
@@ -313,6 +344,12 @@ class ArchitectureTests {
 			assertThat(reach.tests()).isNotEmpty().allMatch(tests::contains);
 			assertThat(reach.consequence()).isNotBlank();
 		});
+	}
+
+	private static Stream<JavaMethod> beanMethods(JavaClasses classes) {
+		return classes.stream()
+			.flatMap((type) -> type.getMethods().stream())
+			.filter((method) -> method.isAnnotatedWith(Bean.class));
 	}
 
 	private static DescribedPredicate<JavaAccess<?>> asksSpring(String methods) {

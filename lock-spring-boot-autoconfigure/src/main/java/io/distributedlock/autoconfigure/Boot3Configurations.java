@@ -23,6 +23,7 @@ import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.core.env.Environment;
@@ -57,6 +58,7 @@ final class Boot3Configurations {
 
 		@Bean
 		@Lazy
+		@Fallback
 		@ConditionalOnMissingBean(LockRegistry.class)
 		Boot3LockRegistry distributedLockRegistry(LockOperations locks) {
 			return new Boot3LockRegistry(locks, LockSpec.of(LockRegistryAutoConfiguration.NAME));

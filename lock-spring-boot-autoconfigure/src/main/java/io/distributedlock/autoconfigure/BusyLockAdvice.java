@@ -15,9 +15,11 @@ import org.springframework.web.bind.annotation.RestControllerAdvice;
  * Answers requests whose lock is busy, or whose store is unavailable. The response names
  * neither the key nor the holder, because both may be confidential. Nothing is logged
  * here: the engine reports an outage once, however many requests it affects.
+ * <p>
+ * The class is not final, so that an aspect on all exception handlers can advise it.
  */
 @RestControllerAdvice
-final class BusyLockAdvice {
+class BusyLockAdvice {
 
 	private static final String RETRY_AFTER_SECONDS = "5";
 

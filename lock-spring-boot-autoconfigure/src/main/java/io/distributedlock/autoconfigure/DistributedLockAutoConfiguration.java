@@ -14,6 +14,7 @@ import io.distributedlock.store.LockStore;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -40,11 +41,11 @@ import org.springframework.util.StringUtils;
  */
 @AutoConfiguration(afterName = { "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration",
 		Boot3.REDIS + "RedisAutoConfiguration" })
-public final class DistributedLockAutoConfiguration {
+public final class DistributedLockAutoConfiguration implements AopInfrastructureBean {
 
 	@Bean
-	static RedisSideEffects distributedLockRedisSideEffects(Environment environment) {
-		return new RedisSideEffects(environment);
+	static RedisSideEffects distributedLockRedisSideEffects() {
+		return new RedisSideEffects();
 	}
 
 	@Configuration(proxyBeanMethods = false)
@@ -57,6 +58,12 @@ public final class DistributedLockAutoConfiguration {
 			LockTasksConfiguration.class, LockWebConfiguration.class })
 	@ImportRuntimeHints(RedisLockStoreRuntimeHints.class)
 	static class EnabledConfiguration {
+
+		@Bean
+		@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+		static AdapterPostProcessor distributedLockAdapterPostProcessor() {
+			return new AdapterPostProcessor();
+		}
 
 		@Bean
 		@Role(BeanDefinition.ROLE_INFRASTRUCTURE)

@@ -9,6 +9,7 @@ import io.distributedlock.engine.LockListener;
 import io.distributedlock.job.JobRegistry;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
@@ -17,7 +18,7 @@ import org.springframework.integration.support.leader.LockRegistryLeaderInitiato
  * Notices a candidate for leadership that loses to another application. Only the locks of
  * leaders are checked, because applications may share other locks on purpose.
  */
-final class LeaderCheck implements LockListener, SmartInitializingSingleton {
+final class LeaderCheck implements LockListener, SmartInitializingSingleton, AopInfrastructureBean {
 
 	private final ListableBeanFactory beans;
 

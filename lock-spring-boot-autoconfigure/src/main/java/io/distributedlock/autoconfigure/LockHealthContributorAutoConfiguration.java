@@ -5,6 +5,7 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.health.LockHealthIndicator;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -27,7 +28,7 @@ import org.springframework.context.annotation.Import;
 				Boot3.ACTUATOR + "health.HealthContributorAutoConfiguration" })
 @ConditionalOnBean(LockTemplate.class)
 @Import(Boot3Configurations.Health.class)
-public final class LockHealthContributorAutoConfiguration {
+public final class LockHealthContributorAutoConfiguration implements AopInfrastructureBean {
 
 	@Configuration(proxyBeanMethods = false)
 	@ConditionalOnClass({ HealthIndicator.class, ConditionalOnEnabledHealthIndicator.class })

@@ -7,13 +7,13 @@ import io.distributedlock.LockFailureHandler;
 import io.distributedlock.LockFailureListener;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.interceptor.EarlyBeans;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.interceptor.LockAutoProxyRegistrar;
 import io.distributedlock.interceptor.LockOverride;
 import io.distributedlock.interceptor.LockedBeansVerifier;
 import io.distributedlock.interceptor.call.SubscriptionScope;
 
-import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -36,9 +36,9 @@ import org.springframework.util.function.SingletonSupplier;
  * later, and binds the properties itself instead of using their bean.
  */
 @Configuration(proxyBeanMethods = false)
-@Import({ LockAutoProxyRegistrar.class, LockJobsConfiguration.class })
+@Import({ LockAutoProxyRegistrar.class, EarlyBeans.class, LockJobsConfiguration.class })
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-class LockInterceptorConfiguration {
+class LockInterceptorConfiguration extends EarlyConfiguration {
 
 	/**
 	 * The lowest order of the advisor. It leaves room for the advisor that prepares
@@ -53,16 +53,15 @@ class LockInterceptorConfiguration {
 	@Bean
 	@ConditionalOnMissingBean(search = SearchStrategy.CURRENT)
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static LockAdvisor distributedLockAdvisor(ObjectProvider<LockOperations> lockOperations,
-			ObjectProvider<SubscriptionScope.Finder> scopes, ObjectProvider<LockFailureHandler> failureHandler,
-			ObjectProvider<LockFailureListener> failureListeners, ConfigurableEnvironment environment) {
+	LockAdvisor distributedLockAdvisor(ObjectProvider<LockOperations> lockOperations,
+			ObjectProvider<LockFailureHandler> failureHandler, ObjectProvider<LockFailureListener> failureListeners) {
 		LockAdvisor advisor = new LockAdvisor(lockOperations::getObject);
-		scopes.ifAvailable(advisor::setScopes);
+		find(SubscriptionScope.Finder.class).ifPresent(advisor::setScopes);
 		advisor.setFailureHandler(SingletonSupplier.ofNullable(failureHandler::getIfAvailable));
 		SingletonSupplier<List<LockFailureListener>> listeners = SingletonSupplier
 			.of(() -> failureListeners.orderedStream().toList());
 		advisor.setFailureListeners(listeners::obtain);
-		applyProperties(environment, advisor);
+		applyProperties(environment(), advisor);
 		return advisor;
 	}
 
@@ -73,8 +72,8 @@ class LockInterceptorConfiguration {
 	@Bean
 	@Lazy(false)
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static LockedBeansVerifier distributedLockVerifier(BeanFactory beanFactory, ObjectProvider<LockAdvisor> advisors) {
-		return new LockedBeansVerifier(beanFactory, advisors::stream);
+	LockedBeansVerifier distributedLockVerifier(ObjectProvider<LockAdvisor> advisors) {
+		return new LockedBeansVerifier(beans(), advisors::stream);
 	}
 
 	private static void applyProperties(ConfigurableEnvironment environment, LockAdvisor advisor) {

@@ -10,6 +10,7 @@ import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.Role;
 import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.scheduling.TaskScheduler;
@@ -21,7 +22,7 @@ import org.springframework.scheduling.annotation.SchedulingConfigurer;
  */
 @Configuration(proxyBeanMethods = false)
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-class LockJobsConfiguration {
+class LockJobsConfiguration extends EarlyConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
@@ -34,8 +35,8 @@ class LockJobsConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static JobPostProcessor distributedLockJobPostProcessor(JobRegistry jobs) {
-		return new JobPostProcessor(jobs);
+	JobPostProcessor distributedLockJobPostProcessor() {
+		return new JobPostProcessor(require(JobRegistry.class));
 	}
 
 	/**
@@ -44,8 +45,9 @@ class LockJobsConfiguration {
 	 */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static SchedulingConfigurer distributedLockSchedulingConfigurer(JobRegistry jobs,
-			ObjectProvider<TaskScheduler> schedulers) {
+	@Fallback
+	SchedulingConfigurer distributedLockSchedulingConfigurer(ObjectProvider<TaskScheduler> schedulers) {
+		JobRegistry jobs = require(JobRegistry.class);
 		return (registrar) -> jobs.observe(registrar, schedulers::getIfUnique);
 	}
 
@@ -55,8 +57,8 @@ class LockJobsConfiguration {
 	 */
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static SchedulingListener distributedLockSchedulingListener(JobRegistry jobs) {
-		return new SchedulingListener(jobs);
+	SchedulingListener distributedLockSchedulingListener() {
+		return new SchedulingListener(require(JobRegistry.class));
 	}
 
 	/**

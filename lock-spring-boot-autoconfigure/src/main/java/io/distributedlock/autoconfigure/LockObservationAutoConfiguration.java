@@ -8,6 +8,7 @@ import io.distributedlock.observation.LockHoldObservationConvention;
 import io.distributedlock.observation.LockObservations;
 import io.micrometer.observation.ObservationRegistry;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -26,7 +27,7 @@ import org.springframework.context.annotation.Bean;
 				Boot3.ACTUATOR + "observation.ObservationAutoConfiguration" })
 @ConditionalOnClass(ObservationRegistry.class)
 @ConditionalOnBean({ ObservationRegistry.class, LockTemplate.class })
-public final class LockObservationAutoConfiguration {
+public final class LockObservationAutoConfiguration implements AopInfrastructureBean {
 
 	/**
 	 * The observations get the locks only when they are used. The locks need this bean,

@@ -5,6 +5,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.integration.DistributedLockRegistry;
 import io.distributedlock.job.JobRegistry;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -13,6 +14,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.integration.support.locks.DistributedLock;
@@ -28,7 +30,7 @@ import org.springframework.integration.support.locks.LockRegistry;
 @ConditionalOnClass(LockRegistry.class)
 @ConditionalOnBean({ LockOperations.class, DistributedLockProperties.class })
 @Import(Boot3Configurations.Registry.class)
-public final class LockRegistryAutoConfiguration {
+public final class LockRegistryAutoConfiguration implements AopInfrastructureBean {
 
 	static final String NAME = "spring-integration";
 
@@ -45,6 +47,7 @@ public final class LockRegistryAutoConfiguration {
 
 		@Bean
 		@Lazy
+		@Fallback
 		@ConditionalOnMissingBean(LockRegistry.class)
 		DistributedLockRegistry distributedLockRegistry(LockOperations locks) {
 			return new DistributedLockRegistry(locks, LockSpec.of(NAME));

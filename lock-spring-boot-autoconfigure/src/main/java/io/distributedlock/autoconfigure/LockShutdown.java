@@ -12,6 +12,7 @@ import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.memory.MemoryLockStore;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
@@ -25,7 +26,7 @@ import org.springframework.util.ObjectUtils;
  * Executors with {@code await-termination} and {@code @PreDestroy} methods still work
  * when all life cycle phases are over, so the locks are destroyed after them.
  */
-final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
+final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextClosedEvent>, AopInfrastructureBean {
 
 	private static final String TEST_STORE = "io.distributedlock.test.TestLockStore";
 

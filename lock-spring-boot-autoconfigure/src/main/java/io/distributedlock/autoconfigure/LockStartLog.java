@@ -10,6 +10,7 @@ import io.distributedlock.store.LockStore;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.event.ContextRefreshedEvent;
@@ -19,7 +20,7 @@ import org.springframework.format.datetime.standard.DurationFormatterUtils;
 /**
  * Tells operators where the locks are kept, and whether Redis may evict them.
  */
-final class LockStartLog implements ApplicationListener<ContextRefreshedEvent> {
+final class LockStartLog implements ApplicationListener<ContextRefreshedEvent>, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(LockStartLog.class);
 

@@ -4,12 +4,14 @@ import io.distributedlock.task.ObservedTasks;
 import io.distributedlock.task.ProxiedTasks;
 import io.distributedlock.task.RequestTasks;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.Role;
 import org.springframework.core.Ordered;
 import org.springframework.core.PriorityOrdered;
@@ -30,6 +32,7 @@ class LockTasksConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	@Fallback
 	static ObservedTasks distributedLockObservedTasks() {
 		return new ObservedTasks();
 	}
@@ -51,7 +54,8 @@ class LockTasksConfiguration {
 	 * order alone would lose the tie with a filter of the application that has the
 	 * highest precedence, as throttles often do.
 	 */
-	static final class OutermostFilter extends FilterRegistrationBean<RequestTasks> implements PriorityOrdered {
+	static final class OutermostFilter extends FilterRegistrationBean<RequestTasks>
+			implements PriorityOrdered, AopInfrastructureBean {
 
 		OutermostFilter() {
 			super(new RequestTasks());

@@ -18,13 +18,13 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 import org.springframework.aop.support.DefaultPointcutAdvisor;
-import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.Role;
 import org.springframework.core.env.Environment;
 import org.springframework.transaction.ConfigurableTransactionManager;
@@ -39,27 +39,26 @@ import org.springframework.transaction.interceptor.TransactionAttributeSource;
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnClass(ConfigurableTransactionManager.class)
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-class LockTransactionConfiguration {
+class LockTransactionConfiguration extends EarlyConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static TransactionPostProcessor distributedLockTransactionPostProcessor(ThreadTransactions transactions,
-			Environment environment) {
-		DistributedLockProperties.Transaction properties = properties(environment);
-		return new TransactionPostProcessor(properties.isCommitGuard(), properties.isPoolGuard(), transactions);
+	TransactionPostProcessor distributedLockTransactionPostProcessor() {
+		DistributedLockProperties.Transaction properties = properties(environment());
+		return new TransactionPostProcessor(properties.isCommitGuard(), properties.isPoolGuard(),
+				require(ThreadTransactions.class));
 	}
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static ThreadTransactions distributedLockThreadTransactions(OwnTransactions ownTransactions,
-			Environment environment, ListableBeanFactory beans) {
-		DistributedLockProperties.Transaction properties = properties(environment);
+	ThreadTransactions distributedLockThreadTransactions() {
+		DistributedLockProperties.Transaction properties = properties(environment());
 		@SuppressWarnings("deprecation")
 		boolean ownPersistenceContext = properties.isOwnPersistenceContext();
-		return new ThreadTransactions(ownTransactions,
+		return new ThreadTransactions(require(OwnTransactions.class),
 				new StaleReadSettings(properties.isReloadEntities(), properties.isLostUpdateGuard(),
 						properties.getStaleReads() == StaleReads.FAIL, ownPersistenceContext),
-				fenceSettings(environment), beans);
+				fenceSettings(environment()), beans());
 	}
 
 	private static FenceSettings fenceSettings(Environment environment) {
@@ -99,9 +98,10 @@ class LockTransactionConfiguration {
 
 	@Bean
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static DefaultPointcutAdvisor distributedLockTransactionAdvisor(LockAdvisor lockAdvisor,
-			ThreadTransactions transactions) {
-		MethodInterceptor advice = transactions::aroundLock;
+	@Fallback
+	DefaultPointcutAdvisor distributedLockTransactionAdvisor() {
+		LockAdvisor lockAdvisor = require(LockAdvisor.class);
+		MethodInterceptor advice = require(ThreadTransactions.class)::aroundLock;
 		DefaultPointcutAdvisor advisor = new DefaultPointcutAdvisor(lockAdvisor.getPointcut(), advice);
 		advisor.setOrder(lockAdvisor.getOrder() - 1);
 		return advisor;
@@ -115,15 +115,14 @@ class LockTransactionConfiguration {
 	@Configuration(proxyBeanMethods = false)
 	@ConditionalOnClass(Mono.class)
 	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-	static class Reactive {
+	static class Reactive extends EarlyConfiguration {
 
 		@Bean
 		@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-		static ReactiveTransactionScopes distributedLockTransactionScopes(OwnTransactions ownTransactions,
-				Environment environment) {
-			DistributedLockProperties.Transaction properties = properties(environment);
-			return new ReactiveTransactionScopes(ownTransactions, properties.getStaleReads() == StaleReads.FAIL,
-					properties.isCommitGuard());
+		ReactiveTransactionScopes distributedLockTransactionScopes() {
+			DistributedLockProperties.Transaction properties = properties(environment());
+			return new ReactiveTransactionScopes(require(OwnTransactions.class),
+					properties.getStaleReads() == StaleReads.FAIL, properties.isCommitGuard());
 		}
 
 	}

@@ -8,14 +8,17 @@ import io.distributedlock.memory.MemoryLockStore;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aot.AotDetector;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
 import org.springframework.beans.factory.support.BeanDefinitionRegistryPostProcessor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.context.EnvironmentAware;
 import org.springframework.context.annotation.ConfigurationClassPostProcessor;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.io.DefaultResourceLoader;
 import org.springframework.util.ClassUtils;
 
@@ -28,7 +31,7 @@ import org.springframework.util.ClassUtils;
  * used. Definitions are replaced afterwards, because a condition would have to change the
  * order of the auto-configurations.
  */
-final class RedisSideEffects implements BeanDefinitionRegistryPostProcessor {
+final class RedisSideEffects implements BeanDefinitionRegistryPostProcessor, EnvironmentAware, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(RedisSideEffects.class);
 
@@ -36,13 +39,10 @@ final class RedisSideEffects implements BeanDefinitionRegistryPostProcessor {
 
 	private static final String HEALTH = "redisHealthContributor";
 
-	private final Environment environment;
+	private Environment environment = new StandardEnvironment();
 
-	/**
-	 * Create an instance.
-	 * @param environment the properties of the application
-	 */
-	RedisSideEffects(Environment environment) {
+	@Override
+	public void setEnvironment(Environment environment) {
 		this.environment = environment;
 	}
 

@@ -5,6 +5,7 @@ import io.distributedlock.job.JobRegistry;
 import io.distributedlock.shedlock.DistributedLockProvider;
 import net.javacrumbs.shedlock.core.LockProvider;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -12,6 +13,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.Lazy;
 
 /**
@@ -22,7 +24,7 @@ import org.springframework.context.annotation.Lazy;
 @AutoConfiguration(after = DistributedLockAutoConfiguration.class)
 @ConditionalOnClass(LockProvider.class)
 @ConditionalOnBean({ LockOperations.class, DistributedLockProperties.class })
-public final class ShedLockAutoConfiguration {
+public final class ShedLockAutoConfiguration implements AopInfrastructureBean {
 
 	@Bean
 	@ConditionalOnBean(JobRegistry.class)
@@ -32,6 +34,7 @@ public final class ShedLockAutoConfiguration {
 
 	@Bean
 	@Lazy
+	@Fallback
 	@ConditionalOnMissingBean(LockProvider.class)
 	DistributedLockProvider distributedLockProvider(LockOperations locks, DistributedLockProperties properties) {
 		RedlockProperties redlock = properties.getRedlock();

@@ -9,13 +9,14 @@ import io.distributedlock.job.JobRegistry;
 import io.distributedlock.shedlock.DistributedLockProvider;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ListableBeanFactory;
 
 /**
  * Notices a job of ShedLock that is skipped because of another application. ShedLock's
  * own provider keeps applications apart by its environment, which ours does not have.
  */
-final class ShedLockCheck implements LockListener {
+final class ShedLockCheck implements LockListener, AopInfrastructureBean {
 
 	private final ListableBeanFactory beans;
 

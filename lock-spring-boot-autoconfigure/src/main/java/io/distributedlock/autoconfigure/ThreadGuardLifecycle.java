@@ -7,6 +7,7 @@ import io.distributedlock.overload.ThreadGuard;
 import io.distributedlock.watch.LockView;
 import io.distributedlock.watch.WaitWatcher;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.SmartLifecycle;
@@ -16,7 +17,7 @@ import org.springframework.context.SmartLifecycle;
  * its thread pool at each start, in an earlier phase. The guard stays in force during a
  * graceful shutdown.
  */
-final class ThreadGuardLifecycle implements SmartLifecycle {
+final class ThreadGuardLifecycle implements SmartLifecycle, AopInfrastructureBean {
 
 	private final ThreadGuard guard;
 

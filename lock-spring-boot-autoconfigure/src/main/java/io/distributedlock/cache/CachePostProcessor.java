@@ -14,6 +14,7 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.engine.LockTemplate;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
@@ -34,7 +35,7 @@ import org.springframework.util.ReflectionUtils;
  * @hidden
  */
 @InternalApi
-public final class CachePostProcessor implements BeanPostProcessor, PriorityOrdered {
+public final class CachePostProcessor implements BeanPostProcessor, PriorityOrdered, AopInfrastructureBean {
 
 	private final CacheWrites writes = new CacheWrites(Duration.ofSeconds(5));
 

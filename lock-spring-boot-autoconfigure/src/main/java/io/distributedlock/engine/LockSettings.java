@@ -6,6 +6,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.store.LockStore;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.util.Assert;
 
 /**
@@ -34,7 +35,7 @@ import org.springframework.util.Assert;
 public record LockSettings(String application, Duration ttl, Duration waitTime, boolean renew,
 		@Nullable Duration maxHold, ReleaseMode releaseMode, Duration responseTimeout, Duration releaseTimeout,
 		int localHandovers, @Nullable Duration warnHeldLongerThan, boolean deadlockDetection,
-		@Nullable Integer maxWaiters) {
+		@Nullable Integer maxWaiters) implements AopInfrastructureBean {
 
 	/**
 	 * The highest number of local hand-overs: each needs one of the fencing tokens that

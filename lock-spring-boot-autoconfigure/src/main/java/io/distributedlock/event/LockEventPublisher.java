@@ -15,6 +15,7 @@ import io.distributedlock.engine.LockListener;
 import io.distributedlock.engine.LockTemplate;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.SmartLifecycle;
 
@@ -24,7 +25,7 @@ import org.springframework.context.SmartLifecycle;
  *
  * @since 0.1.0
  */
-public final class LockEventPublisher implements LockListener, SmartLifecycle {
+public final class LockEventPublisher implements LockListener, SmartLifecycle, AopInfrastructureBean {
 
 	/**
 	 * Starts before the locks and stops after them, so that their last events are

@@ -11,6 +11,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.FactoryBean;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.util.ClassUtils;
@@ -23,7 +24,7 @@ import org.springframework.util.ClassUtils;
  * @hidden
  */
 @InternalApi
-public final class Boot3HealthIndicator implements FactoryBean<Object> {
+public final class Boot3HealthIndicator implements FactoryBean<Object>, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(Boot3HealthIndicator.class);
 

@@ -5,6 +5,7 @@ import java.util.Map;
 
 import io.distributedlock.engine.LockTemplate;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.boot.health.contributor.AbstractHealthIndicator;
 import org.springframework.boot.health.contributor.Health;
 
@@ -15,7 +16,7 @@ import org.springframework.boot.health.contributor.Health;
  *
  * @since 0.1.0
  */
-public final class LockHealthIndicator extends AbstractHealthIndicator {
+public final class LockHealthIndicator extends AbstractHealthIndicator implements AopInfrastructureBean {
 
 	private final LockHealthCheck check;
 

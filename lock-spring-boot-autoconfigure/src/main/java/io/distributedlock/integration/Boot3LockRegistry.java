@@ -16,7 +16,7 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
  * @since 0.1.0
  */
 @SuppressWarnings({ "rawtypes", "unchecked" }) // not generic in Spring Integration 6
-public final class Boot3LockRegistry implements ExpirableLockRegistry, RenewableLockRegistry {
+public class Boot3LockRegistry implements ExpirableLockRegistry, RenewableLockRegistry {
 
 	private final RegistryLockCache<RegistryLock> locks;
 

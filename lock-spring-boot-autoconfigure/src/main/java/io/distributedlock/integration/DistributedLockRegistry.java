@@ -35,7 +35,7 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
  *
  * @since 0.1.0
  */
-public final class DistributedLockRegistry
+public class DistributedLockRegistry
 		implements ExpirableLockRegistry<DistributedLock>, RenewableLockRegistry<DistributedLock> {
 
 	private final RegistryLockCache<TtlLock> locks;

@@ -29,7 +29,7 @@ import org.springframework.beans.BeansException;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.ListableBeanFactory;
-import org.springframework.beans.factory.config.ConfigurableBeanFactory;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.EmbeddedValueResolver;
 import org.springframework.core.Ordered;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
@@ -163,10 +163,13 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor implem
 	@Override
 	public void setBeanFactory(BeanFactory beanFactory) {
 		super.setBeanFactory(beanFactory);
-		Assert.isInstanceOf(ConfigurableBeanFactory.class, beanFactory);
-		ConfigurableBeanFactory factory = (ConfigurableBeanFactory) beanFactory;
+		Assert.isInstanceOf(ConfigurableListableBeanFactory.class, beanFactory);
+		ConfigurableListableBeanFactory factory = (ConfigurableListableBeanFactory) beanFactory;
 		this.overrides = new LockOverrideRegistry(this.overridesByName);
-		JobRegistry jobs = factory.getBeanProvider(JobRegistry.class).getIfAvailable();
+		// Only a stream creates no FactoryBean. The beans that one needs would not be
+		// locked,
+		// because this advisor does not exist yet
+		JobRegistry jobs = factory.getBeanProvider(JobRegistry.class, false).stream().findFirst().orElse(null);
 		LockAnnotationParser parser = new LockAnnotationParser(new EmbeddedValueResolver(factory),
 				new KeySettings(new SpelExpressionParser(), LockEvaluationContext.shared(factory), this.holdFormerKeys),
 				this.overrides, this.maxTtl, jobs);

@@ -25,6 +25,7 @@ import org.springframework.aop.Advisor;
 import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.SpringProxy;
 import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.BeanFactory;
@@ -53,15 +54,22 @@ import org.springframework.util.ReflectionUtils;
  * @hidden
  */
 @InternalApi
-public final class LockedBeansVerifier implements BeanFactoryPostProcessor, SmartInitializingSingleton {
+public final class LockedBeansVerifier
+		implements BeanFactoryPostProcessor, SmartInitializingSingleton, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(LockedBeansVerifier.class);
+
+	private static final String CREATE_LATER = "Make the @Bean method of that post-processor static, and let it get "
+			+ "this bean from an ObjectProvider when it needs it. Let a FactoryBean declare the class of its product, as "
+			+ "its type argument or in the attribute FactoryBean.OBJECT_TYPE_ATTRIBUTE of its definition.";
 
 	private final ConfigurableListableBeanFactory beanFactory;
 
 	private final Supplier<Stream<LockAdvisor>> advisors;
 
 	private Set<String> given = Set.of();
+
+	private Set<Object> early = Set.of();
 
 	/**
 	 * Create a verifier.
@@ -75,12 +83,14 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 	}
 
 	/**
-	 * Record the singletons that exist before any bean is created, such as the mocks of a
-	 * test. They never get a proxy, so they are checked only by their types.
+	 * Record the singletons that exist before any post-processor of beans does. They
+	 * never get a proxy. The mocks of a test need none, so they are checked only by their
+	 * types.
 	 */
 	@Override
 	public void postProcessBeanFactory(ConfigurableListableBeanFactory beanFactory) {
 		this.given = Set.of(beanFactory.getSingletonNames());
+		this.early = EarlyBeans.takeFrom(beanFactory);
 	}
 
 	/**
@@ -115,6 +125,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		report(advisor.overrides());
 		SelfCalls.report(beans.values());
 		LockedListeners.reportSkips(locks, this.beanFactory.getBeanClassLoader());
+		LockedListeners.reportBypassedProxies(locks);
 		UnnamedLocks.report(locks);
 		UnfencedWriters.report(locks);
 		OnceOverloads.report(locks);
@@ -178,6 +189,7 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 	private void verifyProxy(String name, LockAdvisor advisor, List<InvalidLockDefinitionException> problems) {
 		Object bean = createdBean(name);
 		if (bean == null) {
+			warnIfCreatedEarly(name);
 			return;
 		}
 		Class<?> userClass = AopProxyUtils.ultimateTargetClass(bean);
@@ -189,10 +201,8 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 			problems.add(new InvalidLockDefinitionException(annotations,
 					"%s (bean '%s')".formatted(userClass.getName(), name),
 					"The bean has no proxy, so its methods run without their locks. It was probably created early, "
-							+ "because a post-processor needs it.",
-					"Make the @Bean method of that post-processor static, and let it get this bean from an "
-							+ "ObjectProvider when it needs it.",
-					null));
+							+ "because a post-processor or a FactoryBean needs it." + dependentsOf(name),
+					CREATE_LATER, null));
 		}
 		else if (AopUtils.isJdkDynamicProxy(bean)) {
 			verifyInterfaces(name, bean, userClass, problems);
@@ -200,6 +210,24 @@ public final class LockedBeansVerifier implements BeanFactoryPostProcessor, Smar
 		if (bean instanceof Advised advised && advisor.getOrder() == LockAdvisor.DEFAULT_ORDER) {
 			warnOfRetriesInside(advised, userClass, advisor);
 		}
+	}
+
+	/**
+	 * Warn of a bean that was created even before this verifier. It is not refused like
+	 * one that comes a little later, because such applications have always started.
+	 */
+	private void warnIfCreatedEarly(String name) {
+		if (this.given.contains(name) && !this.beanFactory.isFactoryBean(name)
+				&& this.early.contains(this.beanFactory.getSingleton(name))) {
+			logger.warn(("Bean '%s' runs its methods WITHOUT their locks, because it was created before it could get a "
+					+ "proxy. A post-processor or a FactoryBean probably needs it.%s %s")
+				.formatted(name, dependentsOf(name), CREATE_LATER));
+		}
+	}
+
+	private String dependentsOf(String name) {
+		String[] dependents = this.beanFactory.getDependentBeans(name);
+		return (dependents.length > 0) ? " It was first injected into '%s'.".formatted(dependents[0]) : "";
 	}
 
 	/**

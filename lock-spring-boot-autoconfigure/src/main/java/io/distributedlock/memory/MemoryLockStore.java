@@ -27,13 +27,15 @@ import io.distributedlock.store.StoreListener;
 import io.distributedlock.store.StoreStatus;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * Keeps locks in the memory of this JVM, for tests and for local runs without Redis.
  * Other JVMs do not see these locks.
  *
  * @since 0.1.0
  */
-public final class MemoryLockStore implements LockStore {
+public final class MemoryLockStore implements LockStore, AopInfrastructureBean {
 
 	/**
 	 * Unused locks are removed after this number of new locks. Until then, they are kept

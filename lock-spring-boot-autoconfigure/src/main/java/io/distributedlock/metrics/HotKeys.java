@@ -13,6 +13,8 @@ import io.distributedlock.engine.LockHold;
 import io.distributedlock.engine.LockListener;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * The keys that callers of this instance have recently waited for most. This is a bounded
  * sketch of {@value #CAPACITY} keys: a new key replaces the one with the least waiting
@@ -25,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @since 0.1.0
  */
-public final class HotKeys implements LockListener {
+public final class HotKeys implements LockListener, AopInfrastructureBean {
 
 	static final int CAPACITY = 256;
 

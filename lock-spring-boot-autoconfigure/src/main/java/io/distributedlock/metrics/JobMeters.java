@@ -15,6 +15,8 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * Gauges of scheduled jobs, one set for each name. They come from the store, and have no
  * value while it fails.
@@ -23,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @hidden
  */
 @InternalApi
-public final class JobMeters implements MeterBinder {
+public final class JobMeters implements MeterBinder, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(JobMeters.class);
 

@@ -8,13 +8,15 @@ import io.distributedlock.LockFailureListener;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * Counts the calls of locked methods whose lock was not acquired, by their outcome. The
  * most important outcome is a call that ran without its lock.
  *
  * @since 0.1.0
  */
-public final class LockFailureMeters implements LockFailureListener {
+public final class LockFailureMeters implements LockFailureListener, AopInfrastructureBean {
 
 	private final MeterRegistry registry;
 

@@ -10,13 +10,15 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * The meters of locks, besides those of the observations. No meter has a lock key as a
  * tag, and the number of names is bounded.
  *
  * @since 0.1.0
  */
-public final class LockMeters implements MeterBinder {
+public final class LockMeters implements MeterBinder, AopInfrastructureBean {
 
 	private final LockStatistics statistics;
 

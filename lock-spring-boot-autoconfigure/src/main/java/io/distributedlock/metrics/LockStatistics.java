@@ -23,12 +23,14 @@ import io.distributedlock.engine.LockHold;
 import io.distributedlock.engine.LockListener;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * Counts acquisitions, holds, renewals and losses by the name of the lock.
  *
  * @since 0.1.0
  */
-public final class LockStatistics implements LockListener {
+public final class LockStatistics implements LockListener, AopInfrastructureBean {
 
 	private final LockNames names = new LockNames();
 

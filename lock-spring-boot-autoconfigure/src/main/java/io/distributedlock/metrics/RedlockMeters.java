@@ -15,12 +15,14 @@ import io.micrometer.core.instrument.TimeGauge;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * The meters of the nodes of a quorum.
  *
  * @since 0.1.0
  */
-public final class RedlockMeters implements MeterBinder {
+public final class RedlockMeters implements MeterBinder, AopInfrastructureBean {
 
 	private final RedlockLockStore store;
 

@@ -6,6 +6,8 @@ import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * Counts the callers that the {@link ThreadGuard} has refused.
  *
@@ -13,7 +15,7 @@ import io.micrometer.core.instrument.binder.MeterBinder;
  * @hidden
  */
 @InternalApi
-public final class ThreadGuardMeters implements MeterBinder {
+public final class ThreadGuardMeters implements MeterBinder, AopInfrastructureBean {
 
 	private final ThreadGuard guard;
 

@@ -15,6 +15,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.context.ApplicationContext;
 
@@ -27,7 +28,7 @@ import org.springframework.context.ApplicationContext;
  * @hidden
  */
 @InternalApi
-public final class ThreadGuard {
+public final class ThreadGuard implements AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(ThreadGuard.class);
 

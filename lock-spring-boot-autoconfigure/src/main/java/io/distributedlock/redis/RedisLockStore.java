@@ -34,6 +34,7 @@ import io.distributedlock.store.StoreStatus;
 import io.lettuce.core.ScriptOutputType;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.Assert;
@@ -57,7 +58,7 @@ import org.springframework.util.Assert;
  *
  * @since 0.1.0
  */
-public final class RedisLockStore implements LockStore {
+public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 
 	private static final LuaScript INSPECT = LuaScript.load("inspect.lua");
 

@@ -37,7 +37,7 @@ import org.springframework.util.Assert;
  *
  * @since 0.1.0
  */
-public final class DistributedLockProvider implements ExtensibleLockProvider {
+public class DistributedLockProvider implements ExtensibleLockProvider {
 
 	private static final String NAME = "shedlock";
 

@@ -8,6 +8,7 @@ import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.ReceiverContext;
 import io.micrometer.observation.transport.RequestReplyReceiverContext;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import org.springframework.scheduling.support.ScheduledTaskObservationContext;
@@ -20,7 +21,8 @@ import org.springframework.scheduling.support.ScheduledTaskObservationContext;
  * @hidden
  */
 @InternalApi
-public final class ObservedTasks implements ObservationHandler<Observation.Context>, SchedulingConfigurer {
+public final class ObservedTasks
+		implements ObservationHandler<Observation.Context>, SchedulingConfigurer, AopInfrastructureBean {
 
 	/**
 	 * Observe the scheduled methods of an application that does not do so itself.

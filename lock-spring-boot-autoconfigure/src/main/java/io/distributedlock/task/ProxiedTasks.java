@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.Pointcut;
 import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.StaticMethodMatcherPointcut;
@@ -30,7 +31,7 @@ import org.springframework.util.ClassUtils;
  * @hidden
  */
 @InternalApi
-public final class ProxiedTasks implements BeanPostProcessor {
+public final class ProxiedTasks implements BeanPostProcessor, AopInfrastructureBean {
 
 	/**
 	 * The annotations of the listeners for JMS, Kafka, RabbitMQ and Pulsar all have this

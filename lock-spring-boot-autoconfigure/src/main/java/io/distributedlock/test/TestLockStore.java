@@ -23,10 +23,12 @@ import io.distributedlock.store.StoreStatus;
 import io.distributedlock.store.TokenOwner;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
+
 /**
  * Store in memory that fails for the application during an outage, but not for the test.
  */
-final class TestLockStore implements LockStore, JobRecordStore {
+final class TestLockStore implements LockStore, JobRecordStore, AopInfrastructureBean {
 
 	private final MemoryLockStore locks = new MemoryLockStore();
 

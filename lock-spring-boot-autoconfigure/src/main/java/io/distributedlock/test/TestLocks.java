@@ -31,6 +31,7 @@ import io.distributedlock.store.LockStore;
 import io.distributedlock.store.TokenOwner;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.util.Assert;
 
 /**
@@ -49,7 +50,7 @@ import org.springframework.util.Assert;
  *
  * @since 0.1.0
  */
-public final class TestLocks implements AutoCloseable {
+public final class TestLocks implements AutoCloseable, AopInfrastructureBean {
 
 	private static final String OTHER_APPLICATION = LockTemplate.SIMULATED_INSTANCE + ":test";
 

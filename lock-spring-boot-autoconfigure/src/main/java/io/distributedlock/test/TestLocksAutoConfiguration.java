@@ -2,6 +2,7 @@ package io.distributedlock.test;
 
 import io.distributedlock.engine.LockTemplate;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.context.annotation.Bean;
 
@@ -11,7 +12,7 @@ import org.springframework.context.annotation.Bean;
  * @since 0.1.0
  */
 @AutoConfiguration(beforeName = "io.distributedlock.autoconfigure.DistributedLockAutoConfiguration")
-public final class TestLocksAutoConfiguration {
+public final class TestLocksAutoConfiguration implements AopInfrastructureBean {
 
 	@Bean
 	TestLockStore distributedLockTestStore() {

@@ -9,6 +9,7 @@ import io.distributedlock.interceptor.IndependentMethods;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
@@ -27,7 +28,7 @@ import org.springframework.util.function.SingletonSupplier;
  * @hidden
  */
 @InternalApi
-public final class OwnTransactions implements IndependentMethods {
+public final class OwnTransactions implements IndependentMethods, AopInfrastructureBean {
 
 	private final SingletonSupplier<Boolean> beginInside;
 

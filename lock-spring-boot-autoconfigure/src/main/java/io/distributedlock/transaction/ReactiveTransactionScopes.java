@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.transaction.reactive.TransactionContext;
 import org.springframework.transaction.reactive.TransactionContextManager;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
@@ -27,7 +28,7 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
  * @hidden
  */
 @InternalApi
-public final class ReactiveTransactionScopes implements SubscriptionScope.Finder {
+public final class ReactiveTransactionScopes implements SubscriptionScope.Finder, AopInfrastructureBean {
 
 	private final OwnTransactions ownTransactions;
 

@@ -29,6 +29,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecutionListener;
@@ -53,7 +54,8 @@ import org.springframework.util.ClassUtils;
  * @hidden
  */
 @InternalApi
-public final class ThreadTransactions implements TransactionHooks, ThreadConnections, CommitWatch {
+public final class ThreadTransactions
+		implements TransactionHooks, ThreadConnections, CommitWatch, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(ThreadTransactions.class);
 

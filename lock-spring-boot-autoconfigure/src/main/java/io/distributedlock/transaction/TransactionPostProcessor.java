@@ -10,6 +10,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.core.Ordered;
 import org.springframework.core.PriorityOrdered;
@@ -30,7 +31,7 @@ import org.springframework.transaction.support.AbstractPlatformTransactionManage
  * @hidden
  */
 @InternalApi
-public final class TransactionPostProcessor implements BeanPostProcessor, PriorityOrdered {
+public final class TransactionPostProcessor implements BeanPostProcessor, PriorityOrdered, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(TransactionPostProcessor.class);
 

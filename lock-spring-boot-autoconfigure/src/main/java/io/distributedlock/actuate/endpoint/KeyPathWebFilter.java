@@ -8,6 +8,7 @@ import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.boot.actuate.endpoint.EndpointId;
 import org.springframework.boot.actuate.endpoint.web.PathMappedEndpoints;
 import org.springframework.http.HttpStatus;
@@ -28,7 +29,7 @@ import org.springframework.web.util.pattern.PathPatternParser;
  * @hidden
  */
 @InternalApi
-public final class KeyPathWebFilter implements WebFilter {
+public final class KeyPathWebFilter implements WebFilter, AopInfrastructureBean {
 
 	private final List<PathPattern> routes;
 

@@ -35,6 +35,7 @@ import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.util.Assert;
 
 /**
@@ -49,7 +50,7 @@ import org.springframework.util.Assert;
  *
  * @since 0.1.0
  */
-public final class RedlockLockStore implements LockStore {
+public final class RedlockLockStore implements LockStore, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(RedlockLockStore.class);
 

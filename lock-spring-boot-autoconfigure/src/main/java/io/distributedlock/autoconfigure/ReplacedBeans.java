@@ -1,0 +1,72 @@
+package io.distributedlock.autoconfigure;
+
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+import org.springframework.beans.factory.annotation.AnnotatedBeanDefinition;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.autoconfigure.condition.ConditionEvaluationReport;
+import org.springframework.core.type.MethodMetadata;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Warns of a bean that a later auto-configuration leaves out only because the starter has
+ * one of the same type. The starter's bean stays: instances that are already running use
+ * it, and new ones must exclude them.
+ */
+final class ReplacedBeans {
+
+	private static final Log logger = LogFactory.getLog(ReplacedBeans.class);
+
+	private static final String STARTER = "io.distributedlock.autoconfigure.";
+
+	/**
+	 * Spring Boot's message for a condition that has found beans of just one type.
+	 */
+	private static final Pattern FOUND = Pattern
+		.compile("@ConditionalOnMissingBean \\([^']*\\) found beans of type '([^']+)' ([^']+)$");
+
+	private ReplacedBeans() {
+	}
+
+	static void report(ConfigurableListableBeanFactory beans) {
+		ConditionEvaluationReport.get(beans).getConditionAndOutcomesBySource().forEach((source, outcomes) -> {
+			outcomes.forEach((each) -> {
+				Matcher found = FOUND.matcher(String.valueOf(each.getOutcome().getMessage()));
+				if (!each.getOutcome().isMatch() && found.find()) {
+					report(beans, source, found.group(1), List.of(found.group(2).split(", ", -1)));
+				}
+			});
+		});
+	}
+
+	private static void report(ConfigurableListableBeanFactory beans, String source, String type, List<String> found) {
+		// Whoever asks for a type of this library knows of its beans
+		if (type.startsWith("io.distributedlock.") || !found.stream().allMatch((name) -> isOfStarter(beans, name))) {
+			return;
+		}
+		String remedy = Stream.of(Adapter.values())
+			.filter((adapter) -> found.contains(adapter.bean))
+			.map((adapter) -> ("To use theirs, add %s to 'spring.autoconfigure.exclude'. To keep the starter's "
+					+ "without this warning, declare it as a bean of your own: see docs/migration.md. The two do not "
+					+ "exclude each other, so do not change from one to the other in a rolling deployment.")
+				.formatted(adapter.autoConfiguration))
+			.findFirst()
+			.orElse("The application can have both, so let that condition ask for the name of its own bean instead.");
+		logger.warn("%s is left out, because its condition has found the starter's %s %s. %s".formatted(source,
+				ClassUtils.getShortName(type), found, remedy));
+	}
+
+	static boolean isOfStarter(ConfigurableListableBeanFactory beans, String name) {
+		MethodMetadata method = (beans.containsBeanDefinition(name)
+				&& beans.getBeanDefinition(name) instanceof AnnotatedBeanDefinition definition)
+						? definition.getFactoryMethodMetadata() : null;
+		return method != null && method.getDeclaringClassName().startsWith(STARTER);
+	}
+
+}
