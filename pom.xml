@@ -516,6 +516,7 @@
 			<id>full</id>
 			<modules>
 				<module>docs/recipes/batch</module>
+				<module>lock-spring-boot-starter/neighbours</module>
 			</modules>
 			<properties>
 				<failsafe.skip>false</failsafe.skip>
