@@ -42,7 +42,8 @@ class MarksAmongWaitersTests {
 					}
 					assertThat(locks.tryAcquire(LockSpec.of("free"))).as("a lock that nobody holds").isEmpty();
 				});
-				calls.forEach((call) -> call.cancel(false));
+				// Each cancellation records its stack, which is short on another thread
+				CompletableFuture.runAsync(() -> calls.forEach((call) -> call.cancel(false))).join();
 				calls.subList(0, 4).forEach((holder) -> holder.join().close());
 				assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> payments.pay(7, calls::clear));
 			});
