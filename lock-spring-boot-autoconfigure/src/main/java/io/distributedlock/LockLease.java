@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * A lease is a promise for a limited time. A holder that is suspended for longer than its
  * lease (a long garbage collection, a stopped machine) may continue to work while another
- * caller holds the lock. If that matters, pass the {@link #fencingToken() fencing token}
- * to the protected resource, and let it refuse lower tokens.
+ * caller holds the lock. If that matters, use the {@linkplain DistributedLock#fenced()
+ * fence}, or check the {@link #fencingToken() fencing token}.
  * <p>
  * A thread that acquires its lock again gets another entry into the same lease. The lock
  * is released with the last entry.
@@ -39,6 +39,12 @@ public interface LockLease extends AutoCloseable {
 
 	/**
 	 * Return the fencing token: a number that is higher with each grant of this key.
+	 * <p>
+	 * To keep a former holder from overwriting data, store the fencing token with that
+	 * data <strong>before you read it</strong>, unless a higher one is stored. Then write
+	 * in a statement that succeeds only if your fencing token is still there. A check
+	 * only at the write loses updates, because two holders can both read, and then write
+	 * in the order of their fencing tokens.
 	 * @return the fencing token
 	 */
 	long fencingToken();
@@ -106,6 +112,20 @@ public interface LockLease extends AutoCloseable {
 	 * Separate this entry from the thread that acquired it. Any thread may then release
 	 * it. The thread that acquired it may end, and cannot enter the lock again through
 	 * this entry. Does nothing if this entry belongs to no thread.
+	 * <p>
+	 * Call this method for a lease that is left to expire. Otherwise that lease counts as
+	 * lost, and the commits of its thread fail until the library sees the end of the task
+	 * that acquired it. It sees the end of these tasks:
+	 * <ul>
+	 * <li>a servlet request or an {@code @Async} method;
+	 * <li>a {@code @Scheduled} method, unless the application has switched off the
+	 * observation {@code tasks.scheduled.execution};
+	 * <li>a message listener, if its container observes messages
+	 * ({@code spring.kafka.listener.observation-enabled=true}), or if its bean has a
+	 * proxy, as with {@code @Transactional};
+	 * <li>a task of a JDK executor, when the thread starts a task with different code,
+	 * but only if the lease has {@code renew = false} or a {@code maxHold}.
+	 * </ul>
 	 * @throws IllegalStateException if the lock is {@link LockSpec#isFenced() fenced}
 	 */
 	void detach();

@@ -480,7 +480,10 @@ public class DistributedLockProperties {
 
 		/**
 		 * Whether to prevent or end stalls in which the waiters of a lock have all
-		 * connections of a HikariCP pool.
+		 * connections of a HikariCP pool. Even without this guard, a request under
+		 * open-in-view that got its connection inside one lock returns it before it waits
+		 * for the next lock. It does not do so with a routing data source, whose next
+		 * connection could lead to another database.
 		 */
 		private boolean poolGuard = true;
 
@@ -615,7 +618,9 @@ public class DistributedLockProperties {
 
 		/**
 		 * Whether a write to a Redis cache under a lock is complete before the next
-		 * holder enters.
+		 * holder enters. A blocking method waits for the writes of its own thread. A
+		 * method that returns a future or a publisher keeps its lock until all writes
+		 * that the instance began meanwhile have ended.
 		 */
 		private boolean awaitWrites = true;
 
@@ -685,7 +690,8 @@ public class DistributedLockProperties {
 
 		/**
 		 * How many replicas must have a lock before its caller enters, so that it
-		 * survives a failover to one of them.
+		 * survives a failover to one of them. Renewals do not wait for replicas, so a
+		 * split of the network can still give a lock two holders.
 		 */
 		private int minReplicas = 0;
 
