@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import java.util.stream.IntStream;
 
@@ -44,6 +45,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.integration.redis.util.RedisLockRegistry;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
 import org.springframework.integration.support.locks.LockRegistry;
@@ -189,9 +191,7 @@ class MigrationIntegrationTests {
 	void registryWithBothLocksExcludesTheLastAndTheNextRelease() {
 		LockRegistry<?> next = context.getBean(DistributedLockRegistry.class);
 		RedisLockRegistry old = new RedisLockRegistry(context.getBean(RedisConnectionFactory.class), "orders");
-		LockRegistry<?> own = new DistributedLockRegistry(this.locks, LockSpec.of("spring-integration"));
-		LockRegistry<Lock> both = (key) -> new BothLocks(own.obtain(key), old.obtain(key));
-		Lock lock = both.obtain("7");
+		Lock lock = bothLocks(old).obtain("7");
 		lock.lock();
 		assertThat(isFreeElsewhere(old.obtain("7"))).isFalse();
 		assertThat(isFreeElsewhere(next.obtain("7"))).isFalse();
@@ -202,6 +202,31 @@ class MigrationIntegrationTests {
 		old.obtain("7").unlock();
 		assertThat(isFreeElsewhere(lock)).isTrue();
 		old.destroy();
+	}
+
+	@Test
+	void registryWithBothLocksRenewsBoth() {
+		RedisLockRegistry old = new RedisLockRegistry(context.getBean(RedisConnectionFactory.class), "orders",
+				Duration.ofHours(1));
+		StringRedisTemplate redis = context.getBean(StringRedisTemplate.class);
+		BothLocks both = bothLocks(old);
+		Lock lock = both.obtain("8");
+		lock.lock();
+		redis.expire("orders:8", Duration.ofMinutes(10));
+		both.renewLock("8");
+		assertThat(redis.getExpire("orders:8", TimeUnit.MINUTES)).isGreaterThan(50);
+		both.renewLock("8", Duration.ofHours(2));
+		assertThat(List.of("orders:8", "lock:{spring-integration::8}"))
+			.allSatisfy((key) -> assertThat(redis.getExpire(key, TimeUnit.MINUTES)).isGreaterThan(110));
+		lock.unlock();
+		Lock unused = old.obtain("8");
+		both.expireUnusedOlderThan(-1000);
+		assertThat(old.obtain("8")).isNotSameAs(unused);
+		old.destroy();
+	}
+
+	private BothLocks bothLocks(RedisLockRegistry old) {
+		return new BothLocks(new DistributedLockRegistry(this.locks, LockSpec.of("spring-integration")), old);
 	}
 
 	private static boolean isFreeElsewhere(Lock lock) {
