@@ -1,9 +1,15 @@
 package io.distributedlock.recipes.retry;
 
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockFailure;
 import io.distributedlock.LockFailureListener;
 import io.distributedlock.LockLostException;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.recipes.retry.Orders.Provider;
 import io.distributedlock.recipes.retry.Orders.Receipts;
@@ -22,17 +28,23 @@ import org.springframework.context.annotation.Import;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.resilience.annotation.EnableResilientMethods;
+import org.springframework.resilience.annotation.Retryable;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.test.context.TestPropertySource;
 import org.springframework.test.context.bean.override.mockito.MockitoBean;
 import org.springframework.test.context.junit.jupiter.SpringJUnitConfig;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.awaitility.Awaitility.await;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
 import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.Mockito.timeout;
 
 @Tag("full")
 @DisabledIfSystemProperty(named = "spring-boot.version", matches = "3\\..*",
@@ -94,6 +106,17 @@ class OrdersTests {
 		then(this.failures).should().onFailure(any(LockFailure.class));
 	}
 
+	@Test
+	void asyncCallWithMoreRetriesOutlastsALockThatTheDefaultsDoNot(@Autowired Mails mails) {
+		Simulation deadHolder = this.locks.holdElsewhere("mail::7");
+		CompletableFuture<String> sent = new CompletableFuture<>();
+		mails.send(7, sent);
+		then(this.failures).should(timeout(60_000).atLeast(5)).onFailure(any(LockFailure.class));
+		deadHolder.close();
+		assertThat(sent).succeedsWithin(Duration.ofMinutes(1)).isNotEqualTo(Thread.currentThread().getName());
+		await().atMost(Duration.ofMinutes(1)).until(() -> !this.locks.isHeld("mail::7"));
+	}
+
 	private void endAtFirstFailure(Simulation simulation) {
 		willAnswer((call) -> {
 			simulation.close();
@@ -101,11 +124,24 @@ class OrdersTests {
 		}).given(this.failures).onFailure(any(LockFailure.class));
 	}
 
+	static class Mails {
+
+		@Async
+		@Retryable(includes = { LockNotAcquiredException.class, LockStoreUnavailableException.class },
+				excludes = DuplicateCallException.class, maxRetries = 20)
+		@DistributedLock(name = "mail", key = "#id")
+		void send(long id, CompletableFuture<String> sent) {
+			sent.complete(Thread.currentThread().getName());
+		}
+
+	}
+
 	@Configuration(proxyBeanMethods = false)
+	@EnableAsync
 	@EnableResilientMethods
 	@EnableTransactionManagement
 	@ImportAutoConfiguration(DistributedLockAutoConfiguration.class)
-	@Import(Orders.class)
+	@Import({ Orders.class, Mails.class })
 	static class Shop {
 
 		@Bean

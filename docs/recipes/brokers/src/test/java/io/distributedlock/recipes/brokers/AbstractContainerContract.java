@@ -159,7 +159,7 @@ abstract class AbstractContainerContract {
 		for (String id : List.of("7", "7", Ledger.INVALID, " ", "8")) {
 			send(this.application, id);
 		}
-		assertBooked("7", "8");
+		assertBooked(bookingsOfADuplicate());
 		awaitEndOfAttempts();
 		assertThat(failures(DuplicateCallException.class)).isEqualTo(attemptsForADuplicate());
 		assertThat(failures(IllegalArgumentException.class)).isEqualTo(attemptsForOtherFailures());
@@ -167,6 +167,10 @@ abstract class AbstractContainerContract {
 	}
 
 	abstract int attemptsForOtherFailures();
+
+	String[] bookingsOfADuplicate() {
+		return new String[] { "7", "8" };
+	}
 
 	int attemptsForADuplicate() {
 		return 1;

@@ -3,10 +3,16 @@ package io.distributedlock.recipes.brokers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
+import io.distributedlock.OnContention;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
@@ -19,6 +25,7 @@ import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.annotation.RetryableTopic;
+import org.springframework.kafka.config.KafkaListenerEndpointRegistry;
 import org.springframework.kafka.core.KafkaTemplate;
 import org.springframework.kafka.transaction.KafkaTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -64,6 +71,33 @@ class KafkaIntegrationTests {
 			kafka.executeWithoutResult((transaction) -> payments.accept(event));
 			assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> payments.accept(event));
 			assertThat(application.getBean(Ledger.class).booked).containsExactly("7", "7");
+		}
+	}
+
+	@Test
+	@SuppressWarnings("unchecked")
+	void batchWhoseElementsDropDuplicatesIsCompletedAfterABusyLock() {
+		try (ConfigurableApplicationContext application = new SpringApplicationBuilder(
+				AbstractContainerContract.Application.class, KafkaErrors.class, BatchListener.class, Element.class,
+				Ledger.class)
+			.web(WebApplicationType.NONE)
+			.properties(broker.properties())
+			.properties("distributed-lock.store=memory", "distributed-lock.wait-time=0",
+					"spring.cloud.stream.function.autodetect=false")
+			.run()) {
+			List<String> ids = List.of("1", "2", "3", "4", "5");
+			ids.forEach((id) -> application.getBean(KafkaTemplate.class)
+				.send("batches", id.getBytes(StandardCharsets.UTF_8))
+				.join());
+			Ledger ledger = application.getBean(Ledger.class);
+			ledger.beforeBooking = () -> {
+				if (ledger.booked.size() == 1) {
+					application.getBean(LockOperations.class)
+						.throttle(LockSpec.of("message", 3), Duration.ofSeconds(3));
+				}
+			};
+			application.getBean(KafkaListenerEndpointRegistry.class).getListenerContainer("batches").start();
+			AbstractContainerContract.await().untilAsserted(() -> assertThat(ledger.booked).isEqualTo(ids));
 		}
 	}
 
@@ -200,8 +234,22 @@ class KafkaIntegrationTests {
 		void configure(SpringApplicationBuilder application) {
 			application.properties(broker.properties())
 				.properties("spring.cloud.stream.kafka.binder.transaction.transaction-id-prefix=" + this.destination,
-						"spring.cloud.stream.kafka.binder.required-acks=all")
+						"spring.cloud.stream.kafka.binder.required-acks=all",
+						"distributed-lock.locks.message.once-for=0")
 				.profiles("retry-in-place");
+		}
+
+		/**
+		 * The manual advises against {@code onceFor} in this binder.
+		 */
+		@Override
+		String[] bookingsOfADuplicate() {
+			return new String[] { "7", "7", "8" };
+		}
+
+		@Override
+		int attemptsForADuplicate() {
+			return 0;
 		}
 
 		@Override
@@ -225,6 +273,37 @@ class KafkaIntegrationTests {
 		@DistributedLock(name = "message", key = "#id", onceFor = "1h")
 		void onPayment(String id) {
 			this.ledger.book(new PaymentEvent(id));
+		}
+
+	}
+
+	static class BatchListener {
+
+		@Autowired
+		private Element element;
+
+		@KafkaListener(id = "batches", topics = "batches", batch = "true", autoStartup = "false")
+		void onPayments(List<byte[]> ids) {
+			ids.forEach((id) -> this.element.book(new String(id, StandardCharsets.UTF_8)));
+		}
+
+	}
+
+	static class Element {
+
+		@Autowired
+		private Ledger ledger;
+
+		@DistributedLock(name = "message", key = "#id", onceFor = "1h", onContention = OnContention.FALLBACK,
+				fallback = "dropDuplicate")
+		void book(String id) {
+			this.ledger.book(new PaymentEvent(id));
+		}
+
+		void dropDuplicate(String id, LockNotAcquiredException reason) {
+			if (!(reason instanceof DuplicateCallException)) {
+				throw reason;
+			}
 		}
 
 	}
