@@ -1,8 +1,5 @@
 package io.distributedlock.autoconfigure;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Supplier;
 
@@ -18,7 +15,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.aop.target.SingletonTargetSource;
-import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails;
@@ -41,7 +37,6 @@ import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfigu
 import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
-import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.test.util.ReflectionTestUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -100,25 +95,6 @@ class RedisConnectionSelectorTests {
 				assertThat(context.getBean(RedisLockStore.class)).extracting("connection.redis")
 					.isSameAs(redis(context.getBean("lockRedis")));
 			});
-	}
-
-	@Test
-	void beanOfTheManualLeavesTheDataOfTheApplicationInItsRedis() {
-		this.bootRunner.withUserConfiguration(DocumentedConfiguration.class)
-			.withPropertyValues("locks.host=127.0.0.1", "locks.port=2",
-					"distributed-lock.redis.connection-factory=lockRedis")
-			.run((context) -> {
-				assertThat(context.getBean(StringRedisTemplate.class).getConnectionFactory()).extracting("port")
-					.isEqualTo(1);
-				assertThat(redis(context)).extracting("port").isEqualTo(2);
-			});
-	}
-
-	@Test
-	void manualHasTheTestedBean() throws IOException {
-		String code = Files.readString(Path.of("../docs/redis.md")).split("```java")[1].split("```")[0];
-		assertThat(Files.readString(Path.of("src/test/java", getClass().getName().replace('.', '/') + ".java")))
-			.containsIgnoringWhitespaces(code);
 	}
 
 	@Test
@@ -397,16 +373,6 @@ class RedisConnectionSelectorTests {
 		@Bean(defaultCandidate = false)
 		LettuceConnectionFactory lockRedis() {
 			return LETTUCE.get();
-		}
-
-	}
-
-	@Configuration(proxyBeanMethods = false)
-	static class DocumentedConfiguration {
-
-		@Bean(defaultCandidate = false)
-		LettuceConnectionFactory lockRedis(@Value("${locks.host}") String host, @Value("${locks.port}") int port) {
-			return new LettuceConnectionFactory(host, port);
 		}
 
 	}

@@ -9,6 +9,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -28,6 +30,15 @@ class RecipesDocumentTests {
 		List<String> sources = sources(".java");
 		assertThat(CODE.matcher(RecipesDocument.read()).results().map((code) -> code.group(1))).hasSizeGreaterThan(3)
 			.allSatisfy((code) -> assertThat(sources).anyMatch((source) -> source.contains(withoutSpace(code))));
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "annotation.md, The fencing token", "redis.md, A Redis or user only for locks",
+			"once.md, A throttle" })
+	void codeOfASectionIsCompiled(String page, String heading) throws IOException {
+		String section = Files.readString(RecipesDocument.DOCS.resolve(page)).split("# " + heading + "\n", 2)[1];
+		String code = withoutSpace(CODE.matcher(section).results().findFirst().orElseThrow().group(1));
+		assertThat(sources(".java")).as("sources with %s", code).anyMatch((source) -> source.contains(code));
 	}
 
 	@Test
