@@ -61,6 +61,9 @@ import org.springframework.aot.hint.annotation.Reflective;
  * package-private one in a superclass of another package;
  * <li>a method that the container calls without the proxy, such as a
  * {@code @PostConstruct} method. Listen for the {@code ApplicationReadyEvent} instead;
+ * <li>a {@code @Bean} method that returns a function, such as a {@code Consumer} or
+ * {@code Runnable}. A lock on any {@code @Bean} method covers only the creation of the
+ * bean, so annotate the method that does the work;
  * <li>a result that does its work after the method has returned, such as a
  * {@code Stream}.
  * </ul>
@@ -123,7 +126,11 @@ public @interface DistributedLock {
 	 * <li>A {@code Date}, {@code Calendar}, {@code OffsetDateTime} or
 	 * {@code ZonedDateTime} gives its instant in UTC. To lock a day, use a
 	 * {@code LocalDate}.
-	 * <li>A value class of Kotlin gives the text of its content.
+	 * <li>A value class of Kotlin gives the text of its content. An unsigned number gives
+	 * the signed number with the same bits, so {@code UInt.MAX_VALUE} has the key
+	 * {@code -1}. If Kotlin passes the object, the key remains its {@code toString()} in
+	 * two cases, and the log warns once: in the key of a scheduled job, and if the
+	 * content cannot be one key, such as null or a list.
 	 * <li>In a record without a {@code toString()} of its own, sets and maps are sorted,
 	 * and decimals and dates follow these rules.
 	 * <li>A map, a collection or array that is only a part of the key, and a text with an
@@ -180,9 +187,14 @@ public @interface DistributedLock {
 	/**
 	 * How many callers of this instance may wait for one key: a number from 0, or
 	 * {@code ${property}}. A further caller finds the lock busy at once, and
-	 * {@link #onContention()} applies. Holders do not count. Do not set it on an
-	 * {@code @Async} method or a listener: a burst would lose calls, and their senders
-	 * would not learn of it.
+	 * {@link #onContention()} applies. Do not set it on an {@code @Async} method or a
+	 * listener: a burst would lose calls, and their senders would not learn of it.
+	 * <p>
+	 * Holders do not count, and neither does a caller that still awaits the reply from
+	 * the store. So even with a limit of 0, a caller gets a free lock. Asynchronous
+	 * callers count. If the store is known to be down, a caller beyond the limit gets a
+	 * {@link LockStoreUnavailableException}. The default for all locks does not apply to
+	 * {@code Lock.lock()}, which cannot report a busy lock.
 	 * @return the number; if empty, {@code distributed-lock.max-waiters}, which has no
 	 * limit by default
 	 * @since 0.1.0
@@ -230,13 +242,25 @@ public @interface DistributedLock {
 	 * key, in the same formats as {@link #ttl()}. A call has succeeded when it has ended
 	 * without an exception, unless the transaction that the method declares or that of
 	 * its caller is rolled back. After a failure, the next call runs. Concurrent calls
-	 * wait for the outcome of the first.
+	 * wait for the outcome of the first. A method that catches the failures of single
+	 * items must throw at its end if the next call is to make up for them.
 	 * <p>
 	 * {@link #onContention()} applies to a refused call, with a
 	 * {@link DuplicateCallException}. The time begins with the success, and neither a
 	 * refusal nor the {@code ttl} changes it. The lock itself is free, so other methods
 	 * can take it. Not for shared locks, permits, jobs or a method with a
-	 * {@link #minHold()}.
+	 * {@link #minHold()}. These cases are rare:
+	 * <ul>
+	 * <li>If the caller rolls back to a savepoint from before the call, the call has
+	 * failed.
+	 * <li>A call with several keys is refused if the method has succeeded for any key of
+	 * an annotation with {@code onceFor}. If other keys are new, the exception says so.
+	 * <li>If a transaction calls the method twice, the second call is refused, although
+	 * the first has not committed. If the first has returned a future that is still
+	 * incomplete, the refusal comes only after the {@link #waitTime()}.
+	 * <li>If the method calls itself through the proxy, the recursive call runs, and is a
+	 * success of its own.
+	 * </ul>
 	 * @return the time, from 100 ms to 365 days; if empty or zero, no call is refused
 	 * @since 0.1.0
 	 */
@@ -277,6 +301,19 @@ public @interface DistributedLock {
 	 * leaves the lease as it is. If false, either here or where the thread acquired the
 	 * lock, the call fails at once with a {@link LockAlreadyHeldException}, as the thread
 	 * would wait for itself.
+	 * <p>
+	 * Asynchronous methods follow these rules:
+	 * <ul>
+	 * <li>A {@code Mono} or suspending function may call another one with the same lock,
+	 * which it finds in Reactor's context. RxJava has no such context, so there the inner
+	 * call waits for the outer one.
+	 * <li>Reactive code does not see the locks of a thread.
+	 * <li>A method that returns a future can take its own lock again until it has
+	 * returned. The tasks that it starts on other threads cannot.
+	 * <li>Parallel subscriptions exclude each other, even if they come from one thread,
+	 * one locked method or one reactive transaction. The one that had to wait continues
+	 * on {@code Schedulers.boundedElastic()}.
+	 * </ul>
 	 * @return whether the lock is reentrant
 	 */
 	boolean reentrant() default true;
@@ -302,6 +339,13 @@ public @interface DistributedLock {
 	 * write, and its writes with auto-commit stay. A lease from
 	 * {@link LockOperations#acquire} logs a warning instead. So does code that runs only
 	 * read-only transactions, unless its method is declared read-only.
+	 * <li>A read-only transaction is not checked on PostgreSQL or on a replica. The fence
+	 * recognizes a replica by another JDBC URL, by {@code pg_is_in_recovery()} on
+	 * PostgreSQL, or by {@code read_only} on MariaDB and MySQL.
+	 * <li>If a holder commits a write after a read-only transaction on a replica, the
+	 * library warns once for each method. It does not see reads outside a transaction, in
+	 * one that is rolled back, or through a transaction manager that the fence leaves
+	 * out.
 	 * <li>If the database fails, the call gets a {@code DataAccessException}, and nothing
 	 * is committed.
 	 * <li>A holder that commits nothing for half of

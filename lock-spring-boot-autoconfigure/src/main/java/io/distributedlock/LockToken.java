@@ -18,6 +18,23 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * It is random. Only {@link #text()} and the serialized form reveal it: the store has a
  * hash.
+ * <p>
+ * These cases are rare:
+ * <ul>
+ * <li>If the lock token is made in a transaction, other threads can use it after the
+ * commit of that transaction, even if an outer one is still open. A rollback to an
+ * earlier savepoint releases the lock, too.
+ * <li>A call waits for another one that is extending the lock token, so a regular
+ * extension never makes an action fail.
+ * <li>If an action releases or extends its lease, that does not affect the lock token.
+ * <li>If the instance dies during an action, the lock token can be used again after the
+ * {@code ttl} of the {@link LockSpec}.
+ * <li>If an operator releases the lock by force, the lock token is invalid, and a running
+ * action loses its lease.
+ * <li>A {@code maxHold} limits the first time and each extension, but not their number.
+ * <li>In meters and events, each call of {@code execute} or {@code release} counts as one
+ * hold.
+ * </ul>
  *
  * @since 0.1.0
  */

@@ -120,6 +120,17 @@ public @interface ScheduledLock {
 	 * <p>
 	 * The job's own {@code @Scheduled}, and a task that is a method reference to the job,
 	 * have no other code. They are tried again regardless of this attribute.
+	 * <p>
+	 * The library logs a warning instead of repeating the task if it cannot tell which
+	 * keys have run:
+	 * <ul>
+	 * <li>The store has lost the record of a key that another instance has run. That
+	 * instance restores the record if it is also waiting to repeat the task, but not if
+	 * it has stopped or has finished its loop.
+	 * <li>The task has run more than 10,000 keys, or has skipped that many.
+	 * <li>The task has run a job without a record, or one with
+	 * {@link OnStoreFailure#PROCEED_UNLOCKED} while the store was failing.
+	 * </ul>
 	 * @return whether the calling task may be repeated; otherwise the due time is left
 	 * out, with a warning
 	 * @since 0.1.0
