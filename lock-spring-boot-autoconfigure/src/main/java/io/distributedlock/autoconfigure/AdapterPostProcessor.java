@@ -50,8 +50,7 @@ final class AdapterPostProcessor implements BeanFactoryPostProcessor, AopInfrast
 		Optional<String> user = references.byImplicitName();
 		if (user.isPresent()) {
 			// Spring ignores the name of a fallback, so that user would silently get
-			// other
-			// locks than the instances that are already running
+			// other locks than the instances that are already running
 			beans.getBeanDefinition(adapter.bean).setFallback(false);
 			logger.warn(("Bean '%s' gets the starter's %s and not %s, because a field or parameter is called '%s'. "
 					+ "Say with @Qualifier which one you mean. The two do not exclude each other, so do not change "

@@ -34,8 +34,8 @@ public final class EarlyBeans implements ImportBeanDefinitionRegistrar, BeanPost
 	@Override
 	public void registerBeanDefinitions(AnnotationMetadata importingClassMetadata, BeanDefinitionRegistry registry) {
 		if (registry instanceof AbstractBeanFactory beans) {
-			// An earlier registrar may have caused some, but no test has added its mocks
-			// yet
+			// An earlier registrar may have made Spring create beans. No test has added
+			// its mocks yet
 			Stream.of(beans.getSingletonNames()).map(beans::getSingleton).forEach(this.created::add);
 			beans.addBeanPostProcessor(this);
 		}

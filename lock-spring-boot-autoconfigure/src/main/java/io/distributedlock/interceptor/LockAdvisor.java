@@ -166,9 +166,8 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor implem
 		Assert.isInstanceOf(ConfigurableListableBeanFactory.class, beanFactory);
 		ConfigurableListableBeanFactory factory = (ConfigurableListableBeanFactory) beanFactory;
 		this.overrides = new LockOverrideRegistry(this.overridesByName);
-		// Only a stream creates no FactoryBean. The beans that one needs would not be
-		// locked,
-		// because this advisor does not exist yet
+		// A lookup of a single bean may create a FactoryBean. The beans that it needs
+		// would not be locked, because this advisor does not exist yet
 		JobRegistry jobs = factory.getBeanProvider(JobRegistry.class, false).stream().findFirst().orElse(null);
 		LockAnnotationParser parser = new LockAnnotationParser(new EmbeddedValueResolver(factory),
 				new KeySettings(new SpelExpressionParser(), LockEvaluationContext.shared(factory), this.holdFormerKeys),

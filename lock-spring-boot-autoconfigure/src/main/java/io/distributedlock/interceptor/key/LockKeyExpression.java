@@ -287,8 +287,9 @@ public final class LockKeyExpression {
 		this.settings.warnings()
 			.add(this.description,
 					"it is a list, so onceFor refuses a whole call if any one of its keys has had a "
-							+ "success, and the work for the other keys is not done. For a batch, call a method with "
-							+ "onceFor in another bean for each element. For a combination, join its parts, as in "
+							+ "success, and the work for the other keys is not done. For a batch, call a method in "
+							+ "another bean for each element, with onceFor and a fallback that drops duplicates. "
+							+ "For a combination, join its parts, as in "
 							+ "#a + ':' + #b. To keep these locks, move onceFor to a second @DistributedLock whose key "
 							+ "identifies the request.");
 	}

@@ -77,7 +77,8 @@ public final class FenceRegistry {
 			if (manager instanceof JtaTransactionManager) {
 				String others = " If the locked code needs no JTA, name only the other managers in " + PROPERTY + ".";
 				throw refusal(key, "the fence does not support JTA, which '" + name + "' uses. Remove 'fenced', and "
-						+ "check the fencing token in your own statements." + ((all.size() > 1) ? others : ""));
+						+ "check the fencing token in your own statements, as in docs/annotation.md#the-fencing-token."
+						+ ((all.size() > 1) ? others : ""));
 			}
 			FencedSource source = (manager != null && reportsCommits.test(manager))
 					? FencedSource.of(name, manager, settings) : null;

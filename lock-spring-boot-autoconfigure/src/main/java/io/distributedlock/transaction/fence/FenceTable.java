@@ -52,7 +52,8 @@ final class FenceTable {
 		if (known == null) {
 			throw new SQLException("Fences work on PostgreSQL, MySQL, MariaDB and H2, but the database is %s. "
 				.formatted(metaData.getDatabaseProductName())
-					+ "Remove 'fenced', and check the fencing token in your own statements.");
+					+ "Remove 'fenced', and check the fencing token in your own statements, "
+					+ "as in docs/annotation.md#the-fencing-token.");
 		}
 		this.database = known;
 		this.createsTable = settings.createsTable()
