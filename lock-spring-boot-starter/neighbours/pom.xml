@@ -12,10 +12,11 @@
 	<artifactId>neighbour-tests</artifactId>
 
 	<name>Lock Neighbour Tests</name>
-	<description>Tests the starter under a tracing agent and beside Spring Data JDBC, which must stay out of the other application tests; not released</description>
+	<description>Tests the starter under a tracing agent and beside Spring Data JDBC and a newer ShedLock, which must stay out of the other application tests; not released</description>
 
 	<properties>
 		<dd-java-agent.version>1.68.1</dd-java-agent.version>
+		<shedlock.version>7.2.1</shedlock.version>
 		<maven.deploy.skip>true</maven.deploy.skip>
 		<maven.install.skip>true</maven.install.skip>
 		<jacoco.skip>true</jacoco.skip>
@@ -41,6 +42,11 @@
 			<groupId>com.datadoghq</groupId>
 			<artifactId>dd-java-agent</artifactId>
 			<version>${dd-java-agent.version}</version>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>net.javacrumbs.shedlock</groupId>
+			<artifactId>shedlock-spring</artifactId>
 			<scope>test</scope>
 		</dependency>
 		<dependency>

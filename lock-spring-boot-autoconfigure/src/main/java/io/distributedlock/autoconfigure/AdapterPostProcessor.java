@@ -1,18 +1,16 @@
 package io.distributedlock.autoconfigure;
 
 import java.util.List;
-import java.util.Objects;
-import java.util.Optional;
 import java.util.stream.Stream;
 
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
-import org.springframework.util.ClassUtils;
 
 /**
  * Lets the starter's beans for ShedLock and Spring Integration give way to those of later
@@ -21,53 +19,67 @@ import org.springframework.util.ClassUtils;
  * applications of which {@link ReplacedBeans} warns.
  * <p>
  * Both beans are fallbacks, so they can stay for an application that asks for them. Only
- * ShedLock counts its providers, and fails each job if there are two.
+ * ShedLock up to 7.2.0 counts its providers, and then fails each job that names none. So
+ * ours is withdrawn only from an application that has such a job, and cannot work as it
+ * is.
  */
-final class AdapterPostProcessor implements BeanFactoryPostProcessor, AopInfrastructureBean {
+final class AdapterPostProcessor
+		implements BeanFactoryPostProcessor, SmartInitializingSingleton, AopInfrastructureBean {
 
 	private static final Log logger = LogFactory.getLog(AdapterPostProcessor.class);
 
+	private static final String DO_NOT_SWITCH = "The two do not exclude each other, so do not change from one to the "
+			+ "other in a rolling deployment.";
+
+	private List<Rivalry> rivalries = List.of();
+
 	@Override
 	public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {
-		for (Adapter adapter : Adapter.values()) {
-			if (ReplacedBeans.isOfStarter(beans, adapter.bean)) {
-				giveWay(beans, adapter);
-			}
-		}
+		this.rivalries = Stream.of(Adapter.values())
+			.filter((adapter) -> StarterBeans.contains(beans, adapter.bean))
+			.map((adapter) -> Rivalry.of(beans, adapter))
+			.filter((rivalry) -> !rivalry.others().isEmpty())
+			.toList();
+		this.rivalries.forEach((rivalry) -> giveWay(beans, rivalry));
 		ReplacedBeans.report(beans);
 	}
 
-	private static void giveWay(ConfigurableListableBeanFactory beans, Adapter adapter) {
-		Class<?> type = ClassUtils.resolveClassName(adapter.type, beans.getBeanClassLoader());
-		List<String> others = Stream.of(beans.getBeanNamesForType(type, true, false))
-			.filter((name) -> !name.equals(adapter.bean))
-			.toList();
-		if (others.isEmpty()) {
-			return;
+	private static void giveWay(ConfigurableListableBeanFactory beans, Rivalry rivalry) {
+		String ours = rivalry.adapter().bean;
+		// Spring ignores the name of a fallback, and cannot choose between two of them
+		if (rivalry.userByImplicitName().isPresent() || rivalry.othersAreFallbacks()) {
+			beans.getBeanDefinition(ours).setFallback(false);
 		}
-		BeanReferences references = new BeanReferences(beans, adapter.bean,
-				Objects.requireNonNull(beans.getType(adapter.bean, false)));
-		Optional<String> user = references.byImplicitName();
-		if (user.isPresent()) {
-			// Spring ignores the name of a fallback, so that user would silently get
-			// other locks than the instances that are already running
-			beans.getBeanDefinition(adapter.bean).setFallback(false);
-			logger.warn(("Bean '%s' gets the starter's %s and not %s, because a field or parameter is called '%s'. "
-					+ "Say with @Qualifier which one you mean. The two do not exclude each other, so do not change "
-					+ "from one to the other in a rolling deployment.")
-				.formatted(user.get(), type.getSimpleName(), others, adapter.bean));
-		}
-		else if (adapter == Adapter.SHEDLOCK && isShedLockEnabled(beans) && !references.areExplicit()
+		if (rivalry.jobWithoutProvider().isPresent() && !rivalry.isOursNeeded()
 				&& beans instanceof BeanDefinitionRegistry registry) {
-			registry.removeBeanDefinition(adapter.bean);
-			logger.info("The starter supplies no LockProvider, because the application has %s".formatted(others));
+			registry.removeBeanDefinition(ours);
+			logger.info(
+					"The starter supplies no LockProvider, because the application has %s".formatted(rivalry.others()));
 		}
 	}
 
-	private static boolean isShedLockEnabled(ConfigurableListableBeanFactory beans) {
-		return Stream.of(beans.getBeanDefinitionNames())
-			.flatMap((name) -> Stream.ofNullable(beans.getBeanDefinition(name).getBeanClassName()))
-			.anyMatch((type) -> type.startsWith("net.javacrumbs.shedlock.spring."));
+	/**
+	 * Warn of what is still unclear. Only now are the classes known of the beans that are
+	 * declared by an interface.
+	 */
+	@Override
+	public void afterSingletonsInstantiated() {
+		for (Rivalry rivalry : this.rivalries) {
+			String ours = rivalry.adapter().bean;
+			rivalry.userByImplicitName()
+				.ifPresent((user) -> logger
+					.warn(("Bean '%s' has a field or parameter '%s', which could mean the starter's "
+							+ "bean of that name or %s. Say with @Qualifier which one it needs. %s")
+						.formatted(user, ours, rivalry.others(), DO_NOT_SWITCH)));
+			rivalry.jobWithoutProvider()
+				.filter((job) -> rivalry.beans().containsBeanDefinition(ours))
+				.ifPresent(
+						(job) -> logger.warn(("ShedLock may fail the jobs of bean '%s', because it finds the starter's "
+								+ "'%s' beside %s. Name one with @LockProviderToUse on each job, or add %s to "
+								+ "'spring.autoconfigure.exclude' if nothing needs the starter's. %s")
+							.formatted(job, ours, rivalry.others(), rivalry.adapter().autoConfiguration,
+									DO_NOT_SWITCH)));
+		}
 	}
 
 }

@@ -67,6 +67,12 @@ public final class DistributedLockAutoConfiguration implements AopInfrastructure
 
 		@Bean
 		@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+		static StarterBeans distributedLockStarterBeans() {
+			return new StarterBeans();
+		}
+
+		@Bean
+		@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 		static ConfigurationPropertiesBindHandlerAdvisor distributedLockPropertyValues(Environment environment) {
 			return (handler) -> new PropertyValues(handler, environment);
 		}

@@ -8,10 +8,8 @@ import java.util.stream.Stream;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
-import org.springframework.beans.factory.annotation.AnnotatedBeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionEvaluationReport;
-import org.springframework.core.type.MethodMetadata;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -22,8 +20,6 @@ import org.springframework.util.ClassUtils;
 final class ReplacedBeans {
 
 	private static final Log logger = LogFactory.getLog(ReplacedBeans.class);
-
-	private static final String STARTER = "io.distributedlock.autoconfigure.";
 
 	/**
 	 * Spring Boot's message for a condition that has found beans of just one type.
@@ -47,7 +43,8 @@ final class ReplacedBeans {
 
 	private static void report(ConfigurableListableBeanFactory beans, String source, String type, List<String> found) {
 		// Whoever asks for a type of this library knows of its beans
-		if (type.startsWith("io.distributedlock.") || !found.stream().allMatch((name) -> isOfStarter(beans, name))) {
+		if (type.startsWith("io.distributedlock.")
+				|| !found.stream().allMatch((name) -> StarterBeans.contains(beans, name))) {
 			return;
 		}
 		String remedy = Stream.of(Adapter.values())
@@ -60,13 +57,6 @@ final class ReplacedBeans {
 			.orElse("The application can have both, so let that condition ask for the name of its own bean instead.");
 		logger.warn("%s is left out, because its condition has found the starter's %s %s. %s".formatted(source,
 				ClassUtils.getShortName(type), found, remedy));
-	}
-
-	static boolean isOfStarter(ConfigurableListableBeanFactory beans, String name) {
-		MethodMetadata method = (beans.containsBeanDefinition(name)
-				&& beans.getBeanDefinition(name) instanceof AnnotatedBeanDefinition definition)
-						? definition.getFactoryMethodMetadata() : null;
-		return method != null && method.getDeclaringClassName().startsWith(STARTER);
 	}
 
 }

@@ -5,7 +5,6 @@ import java.util.Map;
 
 import io.distributedlock.engine.LockTemplate;
 
-import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.boot.health.contributor.AbstractHealthIndicator;
 import org.springframework.boot.health.contributor.Health;
 
@@ -16,7 +15,7 @@ import org.springframework.boot.health.contributor.Health;
  *
  * @since 0.1.0
  */
-public final class LockHealthIndicator extends AbstractHealthIndicator implements AopInfrastructureBean {
+public class LockHealthIndicator extends AbstractHealthIndicator {
 
 	private final LockHealthCheck check;
 

@@ -59,9 +59,9 @@ public final class LockedBeansVerifier
 
 	private static final Log logger = LogFactory.getLog(LockedBeansVerifier.class);
 
-	private static final String CREATE_LATER = "Make the @Bean method of that post-processor static, and let it get "
-			+ "this bean from an ObjectProvider when it needs it. Let a FactoryBean declare the class of its product, as "
-			+ "its type argument or in the attribute FactoryBean.OBJECT_TYPE_ATTRIBUTE of its definition.";
+	private static final String CREATE_LATER = "If that is a post-processor, make its @Bean method static, and let "
+			+ "it get this bean from an ObjectProvider when it needs it. If it is a FactoryBean, let it declare the class "
+			+ "of its product, as its type argument or in the attribute FactoryBean.OBJECT_TYPE_ATTRIBUTE of its definition.";
 
 	private final ConfigurableListableBeanFactory beanFactory;
 

@@ -62,7 +62,7 @@ final class UnknownSchedules {
 	}
 
 	private static String remedy(Firing firing, String withoutWrapper) {
-		return (firing.wrapper() != null) ? ("Its task is wrapped in %s. Schedule the task without that wrapper. "
+		return (firing.wrapper() != null) ? ("Its task is wrapped by %s. Schedule the task without that wrapper. "
 				+ "To run code around each task, give the scheduler a TaskDecorator.")
 			.formatted(firing.wrapper()) : withoutWrapper;
 	}

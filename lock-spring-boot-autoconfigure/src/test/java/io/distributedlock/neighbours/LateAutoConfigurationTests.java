@@ -3,6 +3,7 @@ package io.distributedlock.neighbours;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
@@ -32,7 +33,9 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.Primary;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
@@ -80,16 +83,39 @@ class LateAutoConfigurationTests {
 
 	@Test
 	void jobThatNamesTheProviderOfTheStarterKeepsIt() {
-		beside(Plain.class, ShedLock.class, ChoosyJob.class)
-			.run((context) -> assertThat(context.getBean(ChoosyJob.class).hasLockOfStarter()).isTrue());
+		beside(Plain.class, Jobs.class, ChoosyJob.class)
+			.run((context) -> assertThat(context.getBean(ChoosyJob.class).get()).isTrue());
+	}
+
+	@Test
+	void providerStaysIfNoJobWouldFail() {
+		beside(Plain.class, ShedLock.class, DeclaredByInterface.class).run((context) -> {
+			assertThat(context.getBean("job", Supplier.class).get()).isEqualTo(true);
+			assertThat(warnings()).isEmpty();
+		});
+	}
+
+	@Test
+	void fallbackOfTheCompanyGivesWayToTheStarter() {
+		beside(Fallbacks.class, ByInterface.class).run((context) -> {
+			assertThat(context.getBean(ByInterface.class).provider())
+				.isSameAs(context.getBean("distributedLockProvider"));
+			assertThat(context.getBean(ByInterface.class).registry())
+				.isSameAs(context.getBean("distributedLockRegistry"));
+		});
+	}
+
+	@Test
+	void providerStaysForItsDecorator() {
+		beside(Decorating.class, Jobs.class).run((context) -> assertThat(context).hasBean("distributedLockProvider"));
 	}
 
 	@ParameterizedTest
 	@ValueSource(classes = { ByClass.class, ByProvider.class, ByQualifier.class })
-	void beanThatAsksForTheProviderOfTheStarterKeepsIt(Class<? extends User> user) {
-		beside(Plain.class, ShedLock.class, user).run((context) -> {
+	void beanThatAsksForTheProviderOfTheStarterKeepsItWithAWarningAboutOtherJobs(Class<? extends User> user) {
+		beside(Plain.class, Jobs.class, user).run((context) -> {
 			assertThat(context.getBean(user).provider()).isInstanceOf(DistributedLockProvider.class);
-			assertThat(warnings()).isEmpty();
+			assertThat(warnings()).singleElement().asString().contains(Job.class.getName(), "@LockProviderToUse");
 		});
 	}
 
@@ -198,6 +224,49 @@ class LateAutoConfigurationTests {
 	}
 
 	@AutoConfiguration
+	static class Fallbacks {
+
+		@Bean
+		@Fallback
+		LockProvider companyProvider() {
+			return new CompanyProvider();
+		}
+
+		@Bean
+		@Fallback
+		DefaultLockRegistry companyRegistry() {
+			return new DefaultLockRegistry();
+		}
+
+		@Bean
+		SchedulingConfigurer companyScheduler() {
+			return (registrar) -> {
+			};
+		}
+
+	}
+
+	@AutoConfiguration
+	static class Decorating {
+
+		@Bean
+		@Primary
+		LockProvider metered(LockProvider delegate) {
+			return delegate::lock;
+		}
+
+	}
+
+	static class DeclaredByInterface {
+
+		@Bean
+		Supplier<Boolean> job() {
+			return new ChoosyJob();
+		}
+
+	}
+
+	@AutoConfiguration
 	static class Dependent {
 
 		@Bean
@@ -254,11 +323,12 @@ class LateAutoConfigurationTests {
 
 	}
 
-	static class ChoosyJob {
+	static class ChoosyJob implements Supplier<Boolean> {
 
+		@Override
 		@SchedulerLock(name = "job")
 		@LockProviderToUse("distributedLockProvider")
-		Boolean hasLockOfStarter() {
+		public Boolean get() {
 			return LockLease.current().isPresent();
 		}
 

@@ -13,6 +13,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.autoconfigure.ShedLockAutoConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.aspectj.lang.JoinPoint;
 import org.aspectj.lang.annotation.Aspect;
@@ -25,10 +27,13 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.context.annotation.ImportCandidates;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
@@ -78,6 +83,18 @@ class UnchangedApplicationTests {
 				.statusCode()).isEqualTo(423);
 			assertThat(context.getBean(CallLog.class).calls).contains("BusyLockAdvice.handle(..)");
 		}
+	}
+
+	@Test
+	void beansOfTheStarterKeepTheirClassesWhereProxiesHaveOnlyInterfaces() {
+		new ApplicationContextRunner()
+			.withConfiguration(AutoConfigurations.of(AopAutoConfiguration.class, DistributedLockAutoConfiguration.class,
+					ShedLockAutoConfiguration.class))
+			.withPropertyValues("distributed-lock.store=memory", "spring.aop.proxy-target-class=false")
+			.withBean(CallLog.class)
+			.run((context) -> assertThat(
+					List.of(context.getBean("distributedLockTemplate"), context.getBean("distributedLockProvider")))
+				.allMatch(AopUtils::isCglibProxy));
 	}
 
 	private static ConfigurableApplicationContext start(boolean starter) {
