@@ -2,6 +2,7 @@ package io.distributedlock.memory;
 
 import io.distributedlock.contract.AbstractDeadlockContract;
 import io.distributedlock.contract.AbstractFormerKeysContract;
+import io.distributedlock.contract.AbstractLeaseContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
@@ -62,6 +63,16 @@ class MemoryContractTests {
 		@Override
 		protected LockStore createStore() {
 			return store();
+		}
+
+	}
+
+	@Nested
+	class Leases extends AbstractLeaseContract {
+
+		@Override
+		protected LockStore createStore() {
+			return new MemoryLockStore();
 		}
 
 	}

@@ -3,8 +3,10 @@ package io.distributedlock.redis;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -28,7 +30,7 @@ class SharedBatchesIntegrationTests {
 	private static final String KEY = "lock:{catalogue}";
 
 	private static final String SCRIPT = new String(
-			LockScripts.of("grants:", Duration.ofMinutes(10), LockStore.TOKENS_PER_GRANT).runShared().source(),
+			LockScripts.of("grants:", Duration.ofHours(2), LockStore.TOKENS_PER_GRANT).runShared().source(),
 			StandardCharsets.UTF_8);
 
 	@SharedRedis
@@ -66,6 +68,52 @@ class SharedBatchesIntegrationTests {
 		}
 	}
 
+	/**
+	 * The leases last for whole hours, so the time that the test takes does not show.
+	 */
+	@Test
+	void randomActionsGiveEachReaderTheLeaseThatItHasAskedFor() {
+		Random random = new Random(1);
+		List<String> verbs = List.of("try", "try", "renew", "keep", "release");
+		Map<String, Long> expected = new HashMap<>();
+		for (int call = 0; call < 200; call++) {
+			List<Action> actions = Stream
+				.generate(() -> new Action(verbs.get(random.nextInt(verbs.size())), random.nextInt(5) + "~",
+						random.nextLong(1, 4)))
+				.limit(random.nextInt(1, 8))
+				.toList();
+			run(actions);
+			for (Action action : actions) {
+				switch (action.verb()) {
+					case "try" -> expected.merge(action.owner(), action.hours(), Math::max);
+					case "renew" ->
+						expected.computeIfPresent(action.owner(), (owner, left) -> Math.max(left, action.hours()));
+					case "keep" -> expected.replace(action.owner(), action.hours());
+					default -> expected.remove(action.owner());
+				}
+			}
+			assertThat(hoursLeftToEachHolder()).as("after %s", actions).isEqualTo(expected);
+		}
+	}
+
+	/**
+	 * Read the leases. None outlasts the lock, or the set that lists it.
+	 */
+	private Map<String, Long> hoursLeftToEachHolder() {
+		Map<String, Long> hours = new HashMap<>();
+		long ofLock = (Long) this.redis.cli("PTTL", KEY);
+		long ofSet = (Long) this.redis.cli("PTTL", KEY + ":holders");
+		List<?> others = (List<?>) this.redis.cli("ZRANGE", KEY + ":holders", "0", "-1", "WITHSCORES");
+		for (int i = 0; i < others.size(); i += 2) {
+			long own = Long.parseLong((String) others.get(i + 1)) - System.currentTimeMillis();
+			hours.put((String) others.get(i), Math.round(Math.min(own, Math.min(ofLock, ofSet)) / 3_600_000.0));
+		}
+		if (this.redis.cli("GET", KEY) instanceof String named) {
+			assertThat(hours.put(named, Math.round(ofLock / 3_600_000.0))).as("second lease of %s", named).isNull();
+		}
+		return hours;
+	}
+
 	private void assertReply(Action action, Object reply) {
 		boolean held = this.holders.contains(action.name());
 		if (!action.verb().equals("try")) {
@@ -88,12 +136,17 @@ class SharedBatchesIntegrationTests {
 		List<String> command = new ArrayList<>(List.of("EVAL", SCRIPT, Integer.toString(4 * actions.size())));
 		actions.forEach((action) -> command
 			.addAll(List.of(KEY, KEY + ":fence", KEY + ":queue", (action.permits() > 1) ? KEY + ":holders" : KEY)));
-		actions.forEach((action) -> command.addAll(List.of(action.verb(), action.owner(), "600000")));
+		actions.forEach((action) -> command
+			.addAll(List.of(action.verb(), action.owner(), Long.toString(action.hours() * 3_600_000))));
 		Object reply = this.redis.cli(command.toArray(String[]::new));
 		return (reply instanceof List<?> replies) ? replies : List.of(reply);
 	}
 
-	private record Action(String verb, String name) {
+	private record Action(String verb, String name, long hours) {
+
+		Action(String verb, String name) {
+			this(verb, name, 1);
+		}
 
 		String owner() {
 			return "test@host/1:random#" + this.name;

@@ -3,6 +3,7 @@ package io.distributedlock.redis;
 import io.distributedlock.contract.AbstractDeadlockContract;
 import io.distributedlock.contract.AbstractForeignContentContract;
 import io.distributedlock.contract.AbstractFormerKeysContract;
+import io.distributedlock.contract.AbstractLeaseContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
@@ -49,6 +50,17 @@ class StandaloneContractIntegrationTests {
 
 	@Nested
 	class SharedStore extends AbstractSharedLockStoreContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	@Tag("boot-neutral")
+	class Leases extends AbstractLeaseContract {
 
 		@Override
 		protected LockStore createStore() {

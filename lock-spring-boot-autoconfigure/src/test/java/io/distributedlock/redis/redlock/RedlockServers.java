@@ -55,6 +55,15 @@ final class RedlockServers implements AutoCloseable {
 		return settings(Duration.ofMillis(500));
 	}
 
+	/**
+	 * Return settings for new servers that do not restart, with time-outs that a busy
+	 * machine does not reach.
+	 */
+	static RedlockSettings patient() {
+		return new RedlockSettings("lock:", Duration.ofMinutes(1), Duration.ofMinutes(1), Duration.ofMinutes(2), true,
+				Duration.ofSeconds(60), Duration.ofMillis(500));
+	}
+
 	private static RedlockSettings settings(Duration nodeTimeout) {
 		return new RedlockSettings("lock:", nodeTimeout, Duration.ofSeconds(2), Duration.ofMinutes(2), true,
 				Duration.ofSeconds(60), Duration.ofMillis(500));
@@ -81,6 +90,13 @@ final class RedlockServers implements AutoCloseable {
 		return new RedlockLockStore(nodes.stream().map((node) -> NodeSettings.of(node.uri())).toList(), settings);
 	}
 
+	/**
+	 * Return whether a store uses all nodes. Its start waits only for a majority.
+	 */
+	static boolean allVote(RedlockLockStore store) {
+		return store.nodes().stream().allMatch((node) -> node.state().isVoting());
+	}
+
 	static LockTemplate template(RedlockLockStore store) {
 		return new LockTemplate(store, new LockSettings("test", Duration.ofSeconds(20), Duration.ofSeconds(5), true,
 				ReleaseMode.SYNC, Duration.ofMillis(300), Duration.ofSeconds(2), 32));
@@ -92,6 +108,14 @@ final class RedlockServers implements AutoCloseable {
 	 */
 	RedlockLockStore store() {
 		return store(this.servers, settings(Duration.ofSeconds(5)));
+	}
+
+	/**
+	 * Return a store that is not started, reaches the servers directly, and waits for
+	 * their votes for as long as a lease allows.
+	 */
+	RedlockLockStore patientStore() {
+		return store(this.servers, patient());
 	}
 
 	/**

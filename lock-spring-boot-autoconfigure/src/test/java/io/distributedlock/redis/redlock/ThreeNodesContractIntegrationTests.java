@@ -11,6 +11,7 @@ import io.distributedlock.LockToken;
 import io.distributedlock.contract.AbstractDeadlockContract;
 import io.distributedlock.contract.AbstractForeignContentContract;
 import io.distributedlock.contract.AbstractFormerKeysContract;
+import io.distributedlock.contract.AbstractLeaseContract;
 import io.distributedlock.contract.AbstractLibraryLocksContract;
 import io.distributedlock.contract.AbstractLockOperationsContract;
 import io.distributedlock.contract.AbstractLockStoreContract;
@@ -116,6 +117,27 @@ class ThreeNodesContractIntegrationTests {
 				.until(() -> dead.acquire(request, true).toCompletableFuture().join() instanceof Busy busy
 						&& busy.queued());
 			dead.stop();
+		}
+
+		@Override
+		protected boolean limitsPermits() {
+			return false;
+		}
+
+	}
+
+	@Nested
+	@Tag("boot-neutral")
+	class Leases extends AbstractLeaseContract {
+
+		@Override
+		protected LockStore createStore() {
+			return ThreeNodesContractIntegrationTests.this.nodes.patientStore();
+		}
+
+		@Override
+		protected boolean isReady(LockStore started) {
+			return RedlockServers.allVote((RedlockLockStore) started);
 		}
 
 		@Override

@@ -1,0 +1,33 @@
+package io.distributedlock.testsupport;
+
+import java.time.Duration;
+
+import io.distributedlock.store.StoreListener;
+
+/**
+ * The listener for a test that sends all requests to its store itself. It ignores the
+ * messages, and lets the store wait for replies for longer than a busy machine stalls.
+ */
+public final class PatientListener implements StoreListener {
+
+	@Override
+	public void hinted(String owner) {
+		// The test decides when a waiter asks
+	}
+
+	@Override
+	public void revoked(String owner) {
+		// The test decides when a holder asks
+	}
+
+	@Override
+	public void checkAll() {
+		// The test decides when to ask
+	}
+
+	@Override
+	public Duration responseTimeout() {
+		return Duration.ofMinutes(2);
+	}
+
+}
