@@ -97,11 +97,16 @@ final class TestStores implements AutoCloseable {
 	}
 
 	RedisLockStore store(RedisConfiguration redis, Consumer<LettuceClientConfigurationBuilder> customizer) {
-		return store(settings(redis, customizer));
+		return store(settings(redis, customizer), RequiredReplicas.NONE);
 	}
 
-	private static RedisLockStore store(RedisConnectionSettings settings) {
-		return new RedisLockStore(settings, "lock:", Duration.ofSeconds(60), RequiredReplicas.NONE);
+	RedisLockStore store(RedisConfiguration redis, RequiredReplicas replicas) {
+		return store(settings(redis, (client) -> {
+		}), replicas);
+	}
+
+	private static RedisLockStore store(RedisConnectionSettings settings, RequiredReplicas replicas) {
+		return new RedisLockStore(settings, "lock:", Duration.ofSeconds(60), replicas);
 	}
 
 	@Override

@@ -65,6 +65,23 @@ public final class ReplicatedRedis implements AutoCloseable {
 			.until(() -> "up".equals(replica.info("replication").get("master_link_status")));
 	}
 
+	/**
+	 * Start a further replica and wait until it has caught up.
+	 * @return the running replica, to be closed by the caller
+	 */
+	public RedisServerProcess addReplica() {
+		RedisServerProcess further = RedisServerProcess.start("--replicaof", this.master.host(),
+				Integer.toString(this.master.port()));
+		try {
+			awaitLink(further);
+			return further;
+		}
+		catch (RuntimeException ex) {
+			further.close();
+			throw ex;
+		}
+	}
+
 	public RedisServerProcess master() {
 		return this.master;
 	}
