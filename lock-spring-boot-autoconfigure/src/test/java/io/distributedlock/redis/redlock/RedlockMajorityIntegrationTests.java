@@ -9,9 +9,10 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.AcquireReply.Granted;
+import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.RenewReply;
-import io.distributedlock.store.StoreListener;
+import io.distributedlock.testsupport.PatientListener;
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
@@ -27,7 +28,6 @@ import org.junit.jupiter.api.Timeout;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
-import static org.mockito.Mockito.mock;
 
 /**
  * Only a majority of three nodes decides about a lock. A node that fails refuses its
@@ -51,10 +51,9 @@ class RedlockMajorityIntegrationTests {
 	@BeforeAll
 	void start() {
 		this.nodes = RedlockServers.start(3);
-		this.store = this.nodes.store();
-		get(this.store.start(INSTANCE, mock(StoreListener.class)));
-		// The start waits only for a majority
-		await().until(() -> this.store.nodes().stream().allMatch((node) -> node.state().isVoting()));
+		this.store = this.nodes.patientStore();
+		get(this.store.start(INSTANCE, new PatientListener()));
+		await().until(() -> RedlockServers.allVote(this.store));
 	}
 
 	@AfterAll
@@ -180,7 +179,7 @@ class RedlockMajorityIntegrationTests {
 		RedlockLockStore careful = RedlockServers.store(this.nodes.all(),
 				RedlockServers.forgetful(Duration.ofHours(1)));
 		try {
-			catchThrowable(() -> get(careful.start("careful@host/2:random", mock(StoreListener.class))));
+			catchThrowable(() -> get(careful.start("careful@host/2:random", new PatientListener())));
 			assertThat(catchThrowable(() -> get(careful.acquire(this.request, false))))
 				.hasCauseInstanceOf(LockStoreException.class);
 			assertThat(holders()).containsOnly("null");
@@ -188,6 +187,207 @@ class RedlockMajorityIntegrationTests {
 		finally {
 			careful.stop();
 		}
+	}
+
+	@Test
+	void nodesThatMayHaveLostLocksInARestartDoNotRenew() {
+		hold();
+		RedlockLockStore careful = RedlockServers.store(this.nodes.all(),
+				RedlockServers.forgetful(Duration.ofHours(1)));
+		try {
+			catchThrowable(() -> get(careful.start("careful@host/2:random", new PatientListener())));
+			assertThat(catchThrowable(() -> get(careful.renew(List.of(this.request)))))
+				.hasCauseInstanceOf(LockStoreException.class);
+		}
+		finally {
+			careful.stop();
+		}
+	}
+
+	@Test
+	void eachLeaseOfARenewalNeedsAMajorityOfItsOwn() {
+		LeaseRequest other = new LeaseRequest("beside", INSTANCE + "#beside", this.request.ttl());
+		get(this.store.acquire(other, false));
+		hold();
+		IntStream.of(1, 2).forEach((i) -> this.nodes.server(i).cli("DEL", this.key));
+		for (int i = 0; i < 3; i++) {
+			assertThat(get(this.store.renew(List.of(other, this.request)))).containsExactly(RenewReply.RENEWED,
+					RenewReply.LOST);
+		}
+	}
+
+	@Test
+	void eachRequestOfABatchNeedsAMajorityOfItsOwn() {
+		giveToAnother(1, 2);
+		LeaseRequest other = new LeaseRequest("free", INSTANCE + "#free", this.request.ttl());
+		assertThat(get(this.store.recheck(List.of(other, this.request)))).hasExactlyElementsOfTypes(Granted.class,
+				Busy.class);
+	}
+
+	@Test
+	void readerNeedsAMajorityWithoutAWriter() {
+		becomeReader();
+		giveToAnother(1, 2);
+		assertThat(acquire()).isInstanceOf(Busy.class);
+	}
+
+	@Test
+	void readerThatAMinorityHasLostIsRenewedAndRestored() {
+		becomeReader();
+		assertThat(acquire()).isInstanceOf(Granted.class);
+		await().until(() -> !holders().contains("null"));
+		this.nodes.server(0).cli("DEL", this.key);
+		assertThat(renew()).isEqualTo(RenewReply.RENEWED);
+		await().until(() -> !holders().contains("null"));
+	}
+
+	@Test
+	void votesForOtherFencingTokensDoNotCount() {
+		long later = WallClock.system().micros() + 600_000_000;
+		IntStream.of(1, 2)
+			.forEach((i) -> this.nodes.server(i)
+				.cli("MSET", this.key, this.request.owner(), this.key + ":fence", Long.toString(later)));
+		assertThat(acquire()).isInstanceOf(Busy.class);
+	}
+
+	@Test
+	void holderThatAsksAgainAfterAMajorityHasGivenTheLockToAnotherIsRefused() {
+		hold();
+		giveToAnother(1, 2);
+		assertThat(acquire()).isInstanceOf(Busy.class);
+	}
+
+	@Test
+	void lockThatAMajorityHasGivenToAnotherIsNeitherKeptNorTransferred() {
+		hold();
+		giveToAnother(1, 2);
+		assertThat(get(this.store.keep(this.request))).isFalse();
+		assertThat(get(this.store.transfer(this.request, "successor"))).isFalse();
+	}
+
+	@Test
+	void transferIsNotConfirmedWhileAMajorityFails() {
+		hold();
+		fail(1, 2);
+		assertThat(catchThrowable(() -> get(this.store.transfer(this.request, "successor"))))
+			.hasCauseInstanceOf(LockStoreException.class);
+	}
+
+	@Test
+	void lockTokenExpiresWhenAMajoritySaysSo() {
+		String owner = "test@host/1:token#%s.1..".formatted("h".repeat(43));
+		// Any two nodes disagree, so all three are asked
+		IntStream.range(0, 3)
+			.forEach((i) -> this.nodes.server(i).cli("SET", this.key, owner, "EX", Integer.toString(3600 * (i + 1))));
+		// A node that replies late counts as the longest
+		await().until(() -> {
+			Duration remaining = get(this.store.inspect(this.request.key())).remaining();
+			assertThat(remaining).isGreaterThan(Duration.ofHours(1));
+			return remaining.compareTo(Duration.ofHours(2)) <= 0;
+		});
+	}
+
+	@Test
+	void noLeaseOutlastsTheQuarantineOfARestartedNode() {
+		LeaseRequest tooLong = this.request.withTtl(Duration.ofMinutes(3));
+		assertThat(catchThrowable(() -> get(this.store.acquire(tooLong, false)))).hasMessageContaining("max-ttl");
+		hold();
+		assertThat(catchThrowable(() -> get(this.store.renew(List.of(this.request, tooLong)))))
+			.hasMessageContaining("max-ttl");
+		assertThat(catchThrowable(() -> this.store.transfer(tooLong, "successor"))).hasMessageContaining("max-ttl");
+	}
+
+	@Test
+	void permitsAreRefusedBecauseMajoritiesCannotLimitThem() {
+		LeaseRequest permit = new LeaseRequest(this.request.key(), this.request.owner() + "~2", this.request.ttl());
+		assertThat(catchThrowable(() -> get(this.store.acquire(permit, false))))
+			.hasMessageContaining("three nodes have six votes");
+	}
+
+	@Test
+	void keysOfOneLockGetTheHighestOfTheirFencingTokens() {
+		LeaseRequest former = new LeaseRequest("former", INSTANCE + "#former", this.request.ttl());
+		Granted lower = (Granted) get(this.store.acquire(former, false));
+		Granted higher = acquireWithHighFencingTokens();
+		assertThat(get(this.store.alignFencingTokens(List.of(this.request, former), lower))).isEqualTo(higher);
+		assertThat(get(this.store.inspect("former")).fencingToken()).isGreaterThanOrEqualTo(higher.fencingToken());
+	}
+
+	@Test
+	void lockIsNotGrantedIfAMajorityLosesAKeyBeforeItsFencingTokensAreRaised() {
+		LeaseRequest former = new LeaseRequest("lost", INSTANCE + "#lost", this.request.ttl());
+		Granted lower = (Granted) get(this.store.acquire(former, false));
+		acquireWithHighFencingTokens();
+		IntStream.of(1, 2).forEach((i) -> this.nodes.server(i).cli("SET", "lock:{lost}", "another"));
+		assertThat(catchThrowable(() -> get(this.store.alignFencingTokens(List.of(this.request, former), lower))))
+			.hasCauseInstanceOf(LockStoreException.class);
+	}
+
+	@Test
+	void markThatOnlyOneNodeHasCountsUnlessAMajorityLacksIt() {
+		this.request = new LeaseRequest(this.request.key(), LeaseRequest.ofMark(this.request.owner()),
+				this.request.ttl());
+		giveToAnother(1);
+		fail(2);
+		catchThrowable(this::acquire);
+		assertThat(get(this.store.inspect(this.request.key())).holder()).isEqualTo(this.request.owner());
+	}
+
+	@Test
+	void jobRecordIsNotWrittenByAnOwnerThatAMajorityHasReplaced() {
+		hold();
+		giveToAnother(1, 2);
+		assertThat(writeJobRecord()).isFalse();
+		// The reading follows the write on each connection
+		get(this.store.jobRecords().read(this.request.key()));
+		assertThat(jobRecords().subList(1, 3)).containsOnly("null");
+	}
+
+	@Test
+	void jobRecordIsCopiedToANodeThatLacksTheLock() {
+		hold();
+		giveToAnother(0);
+		assertThat(writeJobRecord()).isTrue();
+		await().until(() -> !jobRecords().contains("null"));
+	}
+
+	@Test
+	void latestJobRecordCountsAlthoughOtherNodesHaveLostOrMissedIt() {
+		this.nodes.server(0).cli("SET", this.key + ":job", "1 earlier");
+		this.nodes.server(1).cli("SET", this.key + ":job", "2 latest");
+		assertThat(get(this.store.jobRecords().read(this.request.key())).text()).isEqualTo("latest");
+	}
+
+	@Test
+	void jobRecordIsNotReadFromAMinority() {
+		List<RedisServerProcess> majority = this.nodes.all().subList(1, 3);
+		majority.forEach((node) -> node.cli("ACL", "SETUSER", "default", "-get"));
+		try {
+			assertThat(catchThrowable(() -> get(this.store.jobRecords().read(this.request.key()))))
+				.hasCauseInstanceOf(LockStoreException.class);
+		}
+		finally {
+			majority.forEach((node) -> node.cli("ACL", "SETUSER", "default", "+get"));
+		}
+	}
+
+	private boolean writeJobRecord() {
+		JobRecordStore records = this.store.jobRecords();
+		return get(records.write(this.request.key(), this.request.owner(), 1, "claim", Duration.ofHours(1)));
+	}
+
+	private List<String> jobRecords() {
+		return this.nodes.all().stream().map((node) -> String.valueOf(node.cli("GET", this.key + ":job"))).toList();
+	}
+
+	private Granted acquireWithHighFencingTokens() {
+		String ahead = Long.toString(WallClock.system().micros() + 600_000_000);
+		this.nodes.all().forEach((node) -> node.cli("SET", this.key + ":fence", ahead));
+		return (Granted) acquire();
+	}
+
+	private void becomeReader() {
+		this.request = new LeaseRequest(this.request.key(), this.request.owner() + "~", this.request.ttl());
 	}
 
 	private AcquireReply acquire() {
