@@ -6,7 +6,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
@@ -70,6 +72,11 @@ final class ControlledStore implements LockStore {
 		REFUSE,
 
 		/**
+		 * It takes effect, but a proxy replies with an error.
+		 */
+		REFUSE_AFTERWARDS,
+
+		/**
 		 * The call throws an error, as if the machine had no memory for a thread.
 		 */
 		CRASH
@@ -129,7 +136,16 @@ final class ControlledStore implements LockStore {
 
 	final AtomicInteger stops = new AtomicInteger();
 
-	volatile boolean unsureOfRenewal;
+	/**
+	 * The keys of which the store cannot tell whether it has renewed them.
+	 */
+	volatile Predicate<String> unsureOf = (key) -> false;
+
+	/**
+	 * Runs after a renewal has met its fate, and before its caller goes on.
+	 */
+	volatile Runnable afterRenewal = () -> {
+	};
 
 	volatile boolean keepsNotes;
 
@@ -175,12 +191,13 @@ final class ControlledStore implements LockStore {
 	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
 		try {
 			CompletionStage<List<RenewReply>> reply = apply(this.renew, () -> this.locks.renew(requests));
-			return reply.thenApply((replies) -> replies.stream()
-				.map((renewed) -> this.unsureOfRenewal ? RenewReply.UNKNOWN : renewed)
+			return reply.thenApply((replies) -> IntStream.range(0, replies.size())
+				.mapToObj((i) -> this.unsureOf.test(requests.get(i).key()) ? RenewReply.UNKNOWN : replies.get(i))
 				.toList());
 		}
 		finally {
 			this.renewals.add(requests);
+			this.afterRenewal.run();
 		}
 	}
 
@@ -203,6 +220,11 @@ final class ControlledStore implements LockStore {
 		finally {
 			this.kept.add(request);
 		}
+	}
+
+	@Override
+	public CompletionStage<Boolean> transfer(LeaseRequest request, String successor) {
+		return this.locks.transfer(request, successor);
 	}
 
 	@Override
@@ -268,6 +290,10 @@ final class ControlledStore implements LockStore {
 				yield reply;
 			}
 			case REFUSE -> CompletableFuture.failedStage(new LockStoreException("refused", null));
+			case REFUSE_AFTERWARDS -> {
+				operation.get();
+				yield CompletableFuture.failedStage(new LockStoreException("refused", null));
+			}
 			case CRASH -> throw new OutOfMemoryError("no thread for the call");
 		};
 	}

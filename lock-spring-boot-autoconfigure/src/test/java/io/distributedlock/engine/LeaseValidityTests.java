@@ -64,10 +64,10 @@ class LeaseValidityTests {
 	@Test
 	void renewalIsRepeatedIfTheStoreCannotTellWhoHoldsTheLock() {
 		try (LockLease lease = this.locks.acquire(SPEC)) {
-			this.store.unsureOfRenewal = true;
+			this.store.unsureOf = (key) -> true;
 			this.world.pass(25);
 			assertThat(lease.remainingValidity()).isPositive().isLessThan(Duration.ofSeconds(5));
-			this.store.unsureOfRenewal = false;
+			this.store.unsureOf = (key) -> false;
 			this.world.pass(2);
 			assertThat(lease.remainingValidity()).isGreaterThan(Duration.ofSeconds(25));
 		}
@@ -336,7 +336,7 @@ class LeaseValidityTests {
 	void unconfirmedExtensionLeavesTheLeaseAsItWas() {
 		try (LockLease lease = this.locks.acquire(SPEC)) {
 			Duration before = lease.remainingValidity();
-			this.store.unsureOfRenewal = true;
+			this.store.unsureOf = (key) -> true;
 			assertThatExceptionOfType(LockStoreUnavailableException.class)
 				.isThrownBy(() -> lease.extend(Duration.ofSeconds(60)));
 			assertThat(lease.remainingValidity()).isEqualTo(before);
@@ -356,7 +356,7 @@ class LeaseValidityTests {
 	void leaseIsNotTrustedAfterASuspensionWhileTheStoreCannotTellWhoHoldsTheLock() {
 		try (LockLease lease = this.locks.acquire(SPEC)) {
 			this.world.pass(1);
-			this.store.unsureOfRenewal = true;
+			this.store.unsureOf = (key) -> true;
 			this.world.suspend(5);
 			assertThat(lease.isHeld()).isFalse();
 		}

@@ -75,7 +75,7 @@ class LeaseWatchTests {
 
 	@Test
 	void storeIsDegradedIfItCannotSayWhetherALeaseWasRenewed(CapturedOutput output) {
-		this.store.unsureOfRenewal = true;
+		this.store.unsureOf = (key) -> true;
 		hold(LockSpec.of("k").withTtl(Duration.ofMillis(900)).withRenew(true));
 		Awaitility.await()
 			.untilAsserted(() -> assertThat(this.locks.activity(0).outage())

@@ -217,7 +217,7 @@ class LockListenerTests {
 			this.store.renew = Fate.LOSE_REQUEST;
 			await().until(() -> this.listener.lines().contains("k renewal failed"));
 			this.store.renew = Fate.PASS;
-			this.store.unsureOfRenewal = true;
+			this.store.unsureOf = (key) -> true;
 			this.listener.lines().clear();
 			await().until(() -> this.listener.lines().contains("k renewal failed"));
 			assertThat(lease.isHeld()).isTrue();

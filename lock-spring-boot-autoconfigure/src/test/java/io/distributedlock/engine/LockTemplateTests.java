@@ -363,12 +363,12 @@ class LockTemplateTests {
 	@Tag("full")
 	void leaseIsRenewedAgainIfTheStoreDoesNotKnowItsHolder() {
 		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(1000)));
-		this.store.unsureOfRenewal = true;
+		this.store.unsureOf = (key) -> true;
 		await().until(() -> this.store.renewals.size() >= 2);
 		assertThat(lease.isHeld()).isTrue();
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> lease.extend(Duration.ofSeconds(1)));
-		this.store.unsureOfRenewal = false;
+		this.store.unsureOf = (key) -> false;
 		await().during(Duration.ofMillis(700)).until(lease::isHeld);
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
 	}

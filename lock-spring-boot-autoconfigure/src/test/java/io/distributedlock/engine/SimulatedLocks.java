@@ -88,7 +88,21 @@ final class SimulatedLocks implements AutoCloseable {
 	 */
 	void giveToAnother(String key) {
 		this.store.locks.release(new LeaseRequest(key, this.store.holder(key), Duration.ZERO));
+		takeElsewhere(key);
+	}
+
+	/**
+	 * Let another instance take a free lock.
+	 */
+	void takeElsewhere(String key) {
 		this.store.locks.acquire(new LeaseRequest(key, OTHER, Duration.ofDays(1)), false);
+	}
+
+	/**
+	 * Let that instance release the lock, which the store hands over to the first waiter.
+	 */
+	void releaseElsewhere(String key) {
+		this.store.locks.release(new LeaseRequest(key, OTHER, Duration.ZERO));
 	}
 
 	boolean isFree(String key) {

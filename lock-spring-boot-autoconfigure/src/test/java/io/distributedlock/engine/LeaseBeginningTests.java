@@ -1,0 +1,177 @@
+package io.distributedlock.engine;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+
+import io.distributedlock.KeySpellings;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockMode;
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockToken;
+import io.distributedlock.engine.ControlledStore.Fate;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * However a lease is granted or extended, it counts from the sending of the request, so
+ * it ends before the lock does in the store. Time is simulated, and the {@code ttl} is 30
+ * seconds.
+ */
+@Timeout(60)
+@Tag("boot-neutral")
+class LeaseBeginningTests {
+
+	private static final LockSpec SPEC = waiting("k");
+
+	@AutoClose
+	private final SimulatedLocks world = new SimulatedLocks();
+
+	private final LockTemplate locks = this.world.template;
+
+	private final ControlledStore store = this.world.store;
+
+	static List<LockSpec> kinds() {
+		return List.of(SPEC, SPEC.withFair(true), SPEC.withMode(LockMode.SHARED), SPEC.withPermits(2),
+				KeySpellings.add(SPEC, List.of("former")));
+	}
+
+	@ParameterizedTest
+	@MethodSource("kinds")
+	void leaseOfAFreeLockCountsFromItsRequest(LockSpec spec) {
+		this.store.acquire = Fate.DELAY_REPLY;
+		CompletableFuture<LockLease> call = this.locks.acquireAsync(spec);
+		replyFiveSecondsLater();
+		assertValidFor(25, call.join());
+	}
+
+	@ParameterizedTest
+	@MethodSource("kinds")
+	void leaseThatIsHandedOverCountsFromTheRequestAfterTheHint(LockSpec spec) {
+		this.world.takeElsewhere("k");
+		CompletableFuture<LockLease> call = this.locks.acquireAsync(spec);
+		this.world.pass(3);
+		this.store.acquire = Fate.DELAY_REPLY;
+		this.world.releaseElsewhere("k");
+		replyFiveSecondsLater();
+		assertValidFor(25, call.join());
+	}
+
+	@Test
+	void leasesOfABatchOfWaitersCountFromItsRequest() {
+		List<CompletableFuture<LockLease>> calls = waitInABatch();
+		Stream.of("a", "b").forEach(this.world::releaseElsewhere);
+		this.world.pass(1);
+		replyFiveSecondsLater();
+		calls.forEach((call) -> assertValidFor(25, call.join()));
+	}
+
+	@Test
+	void batchLetsInOnlyTheWaiterWhoseLockIsGranted() {
+		List<CompletableFuture<LockLease>> calls = waitInABatch();
+		this.world.releaseElsewhere("a");
+		this.world.pass(1);
+		replyFiveSecondsLater();
+		this.world.await(calls.get(0)::isDone);
+		assertThat(this.locks.activity(2).waiting()).isOne();
+	}
+
+	@Test
+	void leasesThatAreRequestedTogetherCountFromTheirRequests() {
+		this.store.acquire = Fate.DELAY_REPLY;
+		CompletableFuture<List<LockLease>> call = this.locks.acquireFreeAsync(List.of(waiting("a"), waiting("b")));
+		replyFiveSecondsLater();
+		assertThat(call.join()).hasSize(2).allSatisfy((lease) -> assertValidFor(25, lease));
+	}
+
+	@Test
+	void grantIsNotBelievedIfTheReplyToALaterRequestNamesAnotherHolder() {
+		this.store.acquire = Fate.DELAY_REPLY;
+		this.locks.acquireAsync(SPEC);
+		this.store.acquire = Fate.PASS;
+		this.world.giveToAnother("k");
+		this.world.pass(1);
+		this.store.replyToAll();
+		assertThat(this.locks.activity(1).waiting()).isOne();
+	}
+
+	@Test
+	void leaseThatIsPassedOnKeepsItsEnd() {
+		assertValidFor(25, passOnAfterFiveSeconds());
+	}
+
+	@Test
+	void leaseThatIsPassedOnIsRenewedInTime() {
+		LockLease lease = passOnAfterFiveSeconds();
+		this.world.pass(5);
+		assertValidFor(30, lease);
+	}
+
+	@Test
+	void extensionCountsFromItsRequest() {
+		LockLease lease = this.locks.acquire(SPEC);
+		this.store.afterRenewal = () -> this.world.pause(5);
+		assertThat(lease.extend(Duration.ofSeconds(60))).isTrue();
+		assertValidFor(55, lease);
+	}
+
+	@Test
+	void useOfALockTokenCountsFromItsRequest() {
+		LockToken token = this.locks.acquire(SPEC).toLockToken(Duration.ofSeconds(10));
+		this.store.afterRenewal = () -> this.world.pause(5);
+		this.locks.execute(SPEC, token, (use) -> {
+			assertValidFor(25, use);
+			return null;
+		});
+	}
+
+	private LockLease passOnAfterFiveSeconds() {
+		// A lease is passed on only soon after its grant, so the grant has to be late
+		this.store.acquire = Fate.DELAY_REPLY;
+		CompletableFuture<LockLease> first = this.locks.acquireAsync(SPEC);
+		CompletableFuture<LockLease> next = this.locks.acquireAsync(SPEC);
+		replyFiveSecondsLater();
+		first.join().release();
+		assertThat(this.store.releases).hasValue(0);
+		return next.join();
+	}
+
+	/**
+	 * Let callers wait for two locks. They get no hints, so they ask together after a
+	 * second, and that reply is held back.
+	 */
+	private List<CompletableFuture<LockLease>> waitInABatch() {
+		this.store.message = Fate.LOSE_REQUEST;
+		List<CompletableFuture<LockLease>> calls = Stream.of("a", "b").map((key) -> {
+			this.world.takeElsewhere(key);
+			return this.locks.acquireAsync(waiting(key));
+		}).toList();
+		this.store.acquire = Fate.DELAY_REPLY;
+		return calls;
+	}
+
+	private void replyFiveSecondsLater() {
+		this.store.acquire = Fate.PASS;
+		this.world.pause(5);
+		this.store.replyToAll();
+	}
+
+	/**
+	 * Assert that a lease ends by the given time, and at most two seconds earlier.
+	 */
+	private static void assertValidFor(int seconds, LockLease lease) {
+		assertThat(lease.remainingValidity()).isBetween(Duration.ofSeconds(seconds - 2L), Duration.ofSeconds(seconds));
+	}
+
+	private static LockSpec waiting(String key) {
+		return LockSpec.of(key).withWaitTime(Duration.ofMinutes(1));
+	}
+
+}
