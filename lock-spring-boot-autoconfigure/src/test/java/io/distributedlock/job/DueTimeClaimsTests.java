@@ -71,6 +71,20 @@ class DueTimeClaimsTests {
 	}
 
 	@Test
+	@Scheduled(cron = "0 * * * * *")
+	void instanceThatIsLateByAnyNumberOfDueTimesRepeatsNoRun() {
+		LongStream.range(0, 50).forEach((minute) -> cron(minute, minute));
+		assertThat(LongStream.range(0, 50).filter((due) -> cron(50, due))).as("repeated due times").isEmpty();
+	}
+
+	@Test
+	@Scheduled(cron = "0 * * * * *")
+	void lateInstanceRunsADueTimeThatNoOtherHasClaimed() {
+		assertThat(List.of(cron(0, 0), cron(2, 2), cron(2, 1), cron(2, 1), cron(2, 2))).containsExactly(true, true,
+				true, false, false);
+	}
+
+	@Test
 	@Scheduled(cron = "0 30 2 * * *", zone = "Europe/Vienna")
 	void repeatedHourHasTheDueTimesOfSpring() {
 		assertThat(at(0).nextCron()).hasValue(time(30));

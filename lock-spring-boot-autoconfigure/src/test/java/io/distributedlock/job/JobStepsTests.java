@@ -14,6 +14,7 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.AcquireReply.Granted;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
@@ -119,6 +120,21 @@ class JobStepsTests {
 		fire(this.a, job);
 		this.before.put("acquire", () -> this.runs.add("request for the lock"));
 		fire(this.b, job);
+		assertThat(this.runs).containsExactly("a");
+	}
+
+	/**
+	 * On Redlock, a reading can miss a write that has reached only a minority.
+	 */
+	@Test
+	void claimOutranksTheWriteOfAnEarlierHolderThatItsReadingHasMissed() {
+		LeaseRequest earlier = new LeaseRequest("blocking", "earlier", Duration.ofHours(1));
+		long version = ((Granted) this.memory.acquire(earlier, false).toCompletableFuture().join()).fencingToken() + 10;
+		this.memory.release(earlier);
+		this.before.put("write",
+				() -> this.memory.jobRecords().write("blocking", holder("blocking"), version, "", earlier.ttl()));
+		fire(this.a, "blocking");
+		fire(this.b, "blocking");
 		assertThat(this.runs).containsExactly("a");
 	}
 

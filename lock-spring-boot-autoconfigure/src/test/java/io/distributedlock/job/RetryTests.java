@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -104,6 +105,8 @@ class RetryTests {
 	private volatile boolean down;
 
 	private volatile boolean losesReplyToWrite;
+
+	private volatile boolean losesLockBeforeWrite;
 
 	private volatile boolean forgetful;
 
@@ -231,6 +234,19 @@ class RetryTests {
 
 	@Test
 	@Tag("representative")
+	void jobThatLosesItsLockBeforeItsClaimIsTriedAgain() {
+		ManualScheduler scheduler = start();
+		this.now = SIX;
+		this.losesLockBeforeWrite = true;
+		catchThrowable(() -> scheduler.fire("daily"));
+		assertThat(this.runs).isEmpty();
+		this.losesLockBeforeWrite = false;
+		awaitRetry(scheduler, "daily").fire();
+		assertThat(this.runs).containsExactly("daily");
+	}
+
+	@Test
+	@Tag("representative")
 	void retryThatFindsALockLeftByItsOwnInstanceIsTriedAgain() {
 		ManualScheduler scheduler = failAtSix("daily");
 		ManualScheduler.Entry retry = awaitRetry(scheduler, "daily");
@@ -256,6 +272,7 @@ class RetryTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void retryEndsWithTheGracePeriod(CapturedOutput output) {
 		failAtSixAndStayDown("daily", "distributed-lock.job-grace-period=1ms");
 		patiently().until(() -> output.toString().contains("'distributed-lock.job-grace-period' is over"));
@@ -294,6 +311,7 @@ class RetryTests {
 
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
+	@Tag("representative")
 	void twoInstancesRunEachTenantOnceThoughTheStoreComesBackEmpty(boolean reactive) {
 		// Such a store gets one more write after each run, which marks the lock as idle
 		this.shared = true;
@@ -369,6 +387,26 @@ class RetryTests {
 	}
 
 	@Test
+	@Tag("representative")
+	void taskIsNotRepeatedWhileTheStoreLacksOneRecordOfAnotherInstance() {
+		ManualScheduler first = start();
+		ManualScheduler second = start();
+		this.now = SIX;
+		first.fire("loop");
+		loop(1, (work) -> {
+			List.of("a", "b").forEach(work::bill);
+			this.down = true;
+			work.bill("c");
+		});
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> second.fire("loop"));
+		this.lost.addAll(List.of("billing::a", "billing::c"));
+		this.down = false;
+		// The second reading shows that the first check is over
+		patiently().until(() -> Collections.frequency(this.reads, "billing::a") >= 2 || !retries(second).isEmpty());
+		assertThat(retries(second)).isEmpty();
+	}
+
+	@Test
 	void taskIsNotRepeatedWhileTheRecordsOfAnotherInstanceAreMissing(CapturedOutput output) {
 		ManualScheduler first = start();
 		ManualScheduler second = start();
@@ -392,6 +430,7 @@ class RetryTests {
 	}
 
 	@Test
+	@Tag("representative")
 	void refusedKeyThatAnotherInstanceHasHeldIsNotRunButReported(CapturedOutput output) {
 		ManualScheduler scheduler = failAtSix("loop");
 		ManualScheduler.Entry retry = awaitRetry(scheduler, "loop");
@@ -571,6 +610,9 @@ class RetryTests {
 					}
 					if (name.equals("mode") && this.shared) {
 						return "standalone";
+					}
+					if (name.equals("write") && this.losesLockBeforeWrite) {
+						this.memory.forceRelease((String) arguments[0]);
 					}
 					Object result = method.invoke(target, arguments);
 					if (name.equals("write") && this.lost.contains(arguments[0])) {
