@@ -68,6 +68,15 @@ class ReflectionRuntimeHintsTests {
 	}
 
 	@Test
+	void everyListedClassThatTheApplicationHasGetsAHint() {
+		assertThat(List.of(ReflectionRuntimeHints.FEATURES, ReflectionRuntimeHints.LATE_RESULTS))
+			.allSatisfy((names) -> assertThat(names)
+				.filteredOn((name) -> ClassUtils.isPresent(name, getClass().getClassLoader()))
+				.isNotEmpty()
+				.allMatch((name) -> this.hints.reflection().getTypeHint(TypeReference.of(name)) != null));
+	}
+
+	@Test
 	@Tag("internals")
 	void everyListedMemberIsDeclaredByItsClass() {
 		assertThat(this.hints.reflection().typeHints().filter(ReflectionRuntimeHintsTests::hasMembers)).isNotEmpty()
