@@ -27,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
+import static io.distributedlock.testsupport.Patience.patiently;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
@@ -43,6 +44,22 @@ class ThreadGuardIntegrationTests {
 	private static final IntFunction<String> ONE_KEY = (i) -> "/claim?id=hot";
 
 	private static final IntFunction<String> MANY_KEYS = (i) -> "/claim?id=" + i;
+
+	/**
+	 * The guard acts only after callers have timed out, so their wait is brief. The
+	 * floods go on until it does, however slow the machine is.
+	 */
+	@Test
+	void guardRefusesCallersThatCrowdTheThreadsOfTheServer(CapturedOutput output) {
+		try (WebShop shop = new WebShop("--distributed-lock.wait-time=200ms",
+				"--spring.autoconfigure.exclude=org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration");
+				Simulation holder = shop.locks().holdElsewhere("coupon::hot")) {
+			patiently().until(() -> {
+				assertThat(shop.get(FLOOD / 2, ONE_KEY)).extracting(CompletableFuture::join).doesNotContain(200);
+				return shop.refused() > 0 && output.toString().contains(WARNING);
+			});
+		}
+	}
 
 	@Test
 	@Tag("full")
