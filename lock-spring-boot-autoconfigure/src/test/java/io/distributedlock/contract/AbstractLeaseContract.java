@@ -15,6 +15,7 @@ import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
+import io.distributedlock.testsupport.Patience;
 import io.distributedlock.testsupport.PatientListener;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -25,7 +26,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-import static io.distributedlock.testsupport.Patience.patiently;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
@@ -82,7 +82,7 @@ public abstract class AbstractLeaseContract extends AbstractContract {
 	void startStore() throws Exception {
 		this.store = createStoreWithLongTurns();
 		get(this.store.start(INSTANCE, new PatientListener()));
-		patiently().until(() -> isReady(this.store));
+		Patience.await().until(() -> isReady(this.store));
 	}
 
 	@AfterAll
@@ -299,6 +299,15 @@ public abstract class AbstractLeaseContract extends AbstractContract {
 		assertHeldFor(SHORT);
 	}
 
+	@Test
+	void readerBesideALongerLeaseIsRenewedInABatchThatBeginsWithAWriter() {
+		LeaseRequest writer = new LeaseRequest(newKey(), owner("writer"), SHORT);
+		get(this.store.acquire(writer, false));
+		hold("a~", SHORT);
+		hold("longest~", LONG);
+		assertThat(get(this.store.renew(List.of(writer, request("a~", MEDIUM))))).containsOnly(RenewReply.RENEWED);
+	}
+
 	/**
 	 * The engine sends such a renewal to ask whether a lease is still held. A quorum
 	 * waits only briefly for its reply.
@@ -308,7 +317,7 @@ public abstract class AbstractLeaseContract extends AbstractContract {
 		hold("a~", MEDIUM);
 		hold("longest~", LONG);
 		for (String name : List.of("longest~", "a~")) {
-			patiently().ignoreExceptions().until(() -> renew(name, MOMENT) == RenewReply.RENEWED);
+			Patience.await().ignoreExceptions().until(() -> renew(name, MOMENT) == RenewReply.RENEWED);
 		}
 		letAMomentPass();
 		assertHeldFor(LONG);
@@ -355,6 +364,16 @@ public abstract class AbstractLeaseContract extends AbstractContract {
 		hold("writer", SHORT);
 		assertThat(ask("a~", LONG)).isInstanceOf(Busy.class);
 		assertHeldFor(SHORT);
+	}
+
+	@Test
+	void readerThatGivesUpLetsTheNextReaderInOnlyAfterTheWriter() {
+		hold("writer", SHORT);
+		List.of("a~", "b~").forEach(this::enqueue);
+		release("a~");
+		assertThat(ask("b~", LONG)).isInstanceOf(Busy.class);
+		release("writer");
+		hold("b~", LONG);
 	}
 
 	@Test
@@ -412,7 +431,7 @@ public abstract class AbstractLeaseContract extends AbstractContract {
 		LeaseRequest timer = new LeaseRequest(newKey(), owner("timer"), LONG);
 		get(this.store.acquire(timer, false));
 		get(this.store.keep(timer.withTtl(MOMENT.multipliedBy(2))));
-		patiently().until(() -> inspect(timer.key()).holder() == null);
+		Patience.await().until(() -> inspect(timer.key()).holder() == null);
 	}
 
 	private long hold(String name, Duration ttl) {
@@ -429,7 +448,7 @@ public abstract class AbstractLeaseContract extends AbstractContract {
 	 * Ask until the owner is queued, because a store begins to listen only now.
 	 */
 	private void enqueue(String name) {
-		patiently().until(() -> ((Busy) get(this.store.acquire(request(name, LONG), true))).queued());
+		Patience.await().until(() -> ((Busy) get(this.store.acquire(request(name, LONG), true))).queued());
 	}
 
 	private RenewReply renew(String name, Duration ttl) {

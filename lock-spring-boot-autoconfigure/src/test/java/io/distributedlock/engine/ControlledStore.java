@@ -1,5 +1,6 @@
 package io.distributedlock.engine;
 
+import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -12,6 +13,7 @@ import java.util.stream.IntStream;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
@@ -147,6 +149,12 @@ final class ControlledStore implements LockStore {
 	volatile Runnable afterRenewal = () -> {
 	};
 
+	/**
+	 * Whether a batch that fails has a failure as each of its replies, as in Redis,
+	 * instead of failing as a whole.
+	 */
+	volatile boolean failsRequestsSeparately;
+
 	volatile boolean keepsNotes;
 
 	volatile LockStoreException startFailure;
@@ -179,7 +187,10 @@ final class ControlledStore implements LockStore {
 	@Override
 	public CompletionStage<List<AcquireReply>> recheck(List<LeaseRequest> requests) {
 		try {
-			return apply(this.acquire, () -> this.locks.recheck(requests));
+			CompletionStage<List<AcquireReply>> replies = apply(this.acquire, () -> this.locks.recheck(requests));
+			return this.failsRequestsSeparately ? replies.exceptionally((failure) -> Collections
+				.nCopies(requests.size(), new AcquireReply.Failed((LockStoreException) Futures.unwrap(failure))))
+					: replies;
 		}
 		finally {
 			this.acquisitions.addAll(requests);

@@ -11,12 +11,14 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.ControlledStore.Fate;
+import io.distributedlock.testsupport.Patience;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
@@ -82,6 +84,17 @@ class LostRepliesTests {
 	}
 
 	@Test
+	void grantWithoutAReplyIsReleasedWhenItsCallerIsInterrupted() throws InterruptedException {
+		this.store.acquire = Fate.DELAY_REPLY;
+		Thread caller = new Thread(() -> catchThrowable(() -> this.locks.acquire(SPEC)));
+		caller.start();
+		Patience.await().until(() -> !this.world.isFree("k"));
+		caller.interrupt();
+		caller.join();
+		awaitFree("k");
+	}
+
+	@Test
 	void grantThatFollowsTheReleaseIsReleasedWhenItsRequestFails() {
 		this.store.acquire = Fate.FAIL_LATE;
 		this.locks.acquireAsync(SPEC).cancel(false);
@@ -123,8 +136,10 @@ class LostRepliesTests {
 		assertThat(this.world.isFree("k")).isTrue();
 	}
 
-	@Test
-	void grantsOfABatchThatFollowTheirReleasesAreReleasedWhenItFails() {
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void grantsOfABatchThatFollowTheirReleasesAreReleasedWhenItFails(boolean separately) {
+		this.store.failsRequestsSeparately = separately;
 		this.store.message = Fate.LOSE_REQUEST;
 		List<String> keys = List.of("a", "b");
 		keys.forEach(this.world::takeElsewhere);

@@ -13,6 +13,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.test.Simulation;
+import io.distributedlock.testsupport.Patience;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.Tag;
@@ -27,7 +28,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
-import static io.distributedlock.testsupport.Patience.patiently;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
@@ -54,7 +54,7 @@ class ThreadGuardIntegrationTests {
 		try (WebShop shop = new WebShop("--distributed-lock.wait-time=200ms",
 				"--spring.autoconfigure.exclude=org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration");
 				Simulation holder = shop.locks().holdElsewhere("coupon::hot")) {
-			patiently().until(() -> {
+			Patience.await().until(() -> {
 				assertThat(shop.get(FLOOD / 2, ONE_KEY)).extracting(CompletableFuture::join).doesNotContain(200);
 				return shop.refused() > 0 && output.toString().contains(WARNING);
 			});

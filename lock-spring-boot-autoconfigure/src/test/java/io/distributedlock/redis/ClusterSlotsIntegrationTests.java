@@ -168,6 +168,13 @@ class ClusterSlotsIntegrationTests {
 	}
 
 	@Test
+	void eachLeaseOfOneSlotGetsItsOwnReplyInARenewalOfSeveralSlots() {
+		ask("a~", 1);
+		assertThat(get(this.store.renew(List.of(request("a~", 1), onAnotherNode(), request("b~", 1)))))
+			.containsExactly(RenewReply.RENEWED, RenewReply.LOST, RenewReply.LOST);
+	}
+
+	@Test
 	void leaseOnAFailingNodeIsNotRenewedWithThoseOnOtherNodes() {
 		LeaseRequest other = onAnotherNode();
 		get(this.store.acquire(other, false));

@@ -11,7 +11,9 @@ import io.distributedlock.store.AcquireReply.Granted;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
+import io.distributedlock.store.StoreListener;
 import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.Patience;
 import io.distributedlock.testsupport.PatientListener;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.RedisServerTest;
@@ -26,10 +28,13 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.AdditionalAnswers;
 
-import static io.distributedlock.testsupport.Patience.patiently;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.mockito.BDDMockito.then;
+import static org.mockito.Mockito.atLeastOnce;
+import static org.mockito.Mockito.mock;
 
 /**
  * What becomes of a lease in cases that the contracts cannot bring about: a turn is
@@ -78,6 +83,26 @@ class RedisLeasesIntegrationTests {
 			this.redis.cli("DEL", LOCK);
 		}
 		assertThat(ask("next")).isInstanceOf(Granted.class);
+	}
+
+	@Test
+	void nextWaiterIsToldWhenATurnIsMissedAlthoughNobodyAsks() {
+		StoreListener listener = mock(StoreListener.class, AdditionalAnswers.delegatesTo(new PatientListener()));
+		LockStore withRealTurns = this.stores.store(TestStores.standalone(this.redis));
+		try {
+			get(withRealTurns.start("turns@host/2:random", listener));
+			ask("holder");
+			for (String name : List.of("hung", "next")) {
+				LeaseRequest waiter = new LeaseRequest("k", "turns@host/2:random#" + name, TTL);
+				Patience.await().until(() -> ((Busy) get(withRealTurns.acquire(waiter, true))).queued());
+			}
+			get(withRealTurns.release(request("holder")));
+			Patience.await()
+				.untilAsserted(() -> then(listener).should(atLeastOnce()).hinted("turns@host/2:random#next"));
+		}
+		finally {
+			withRealTurns.stop();
+		}
 	}
 
 	@Test
@@ -136,9 +161,9 @@ class RedisLeasesIntegrationTests {
 				network.cutReplyWhen(FaultProxy.nth(1, (command) -> command.contains(LOCK)));
 				assertThat(catchThrowable(() -> get(distant.acquire(request(name), false))))
 					.hasCauseInstanceOf(LockStoreUnavailableException.class);
-				assertThat(
-						patiently().ignoreExceptions().until(() -> get(distant.release(request(name))), (any) -> true))
-					.isTrue();
+				assertThat(Patience.await()
+					.ignoreExceptions()
+					.until(() -> get(distant.release(request(name))), (any) -> true)).isTrue();
 			}
 			finally {
 				distant.stop();
@@ -152,7 +177,7 @@ class RedisLeasesIntegrationTests {
 	}
 
 	private void enqueue(String name) {
-		patiently().until(() -> ((Busy) get(this.store.acquire(request(name), true))).queued());
+		Patience.await().until(() -> ((Busy) get(this.store.acquire(request(name), true))).queued());
 	}
 
 	private static LeaseRequest request(String name) {

@@ -16,6 +16,7 @@ import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.AcquireReply.Failed;
 import io.distributedlock.store.AcquireReply.Granted;
 import io.distributedlock.store.LeaseRequest;
+import io.distributedlock.testsupport.Patience;
 import io.distributedlock.testsupport.PatientListener;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.ReplicatedRedis;
@@ -35,7 +36,6 @@ import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 
-import static io.distributedlock.testsupport.Patience.patiently;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -101,7 +101,7 @@ class RequiredReplicasIntegrationTests {
 	void grantWaitsUntilAllRequiredReplicasHaveIt(Way way) {
 		this.secondReplica.pause();
 		CompletableFuture<?> reply = take(way, this.needsBoth).toCompletableFuture();
-		patiently().until(() -> reply.isDone() || waitsForReplicas());
+		Patience.await().until(() -> reply.isDone() || waitsForReplicas());
 		assertThat(reply).isNotDone();
 		this.secondReplica.resume();
 		get(reply);
@@ -113,11 +113,24 @@ class RequiredReplicasIntegrationTests {
 	@Test
 	void someOfTheRequiredReplicasAreNotEnough() {
 		// The replicas may be too slow for one attempt
-		patiently().until(() -> {
+		Patience.await().until(() -> {
 			Throwable refusal = catchThrowable(() -> get(this.needsThree.acquire(request("a"), false)));
 			assertThat(refusal).hasCauseInstanceOf(LockNotReplicatedException.class);
 			return refusal.getMessage().contains("2 replica(s) had the lock");
 		});
+	}
+
+	@Test
+	void missingReplicaIsAwaitedForTheTimeoutAlthoughOthersHaveTheLock() {
+		RedisLockStore store = start("slow", new RequiredReplicas(3, Duration.ofMillis(200)));
+		try {
+			long start = System.nanoTime();
+			catchThrowable(() -> get(store.acquire(request("a"), false)));
+			assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(190));
+		}
+		finally {
+			store.stop();
+		}
 	}
 
 	@Test
@@ -166,7 +179,7 @@ class RequiredReplicasIntegrationTests {
 
 	@Test
 	void confirmationOfAReaderShortensNoOtherLease() {
-		grantAfter("~", () -> this.primary.cli("PING"));
+		get(take(Way.FURTHER_READER, this.needsBoth));
 		assertThat(List.of(minutesLeft(this.lock), minutesLeft(this.lock + ":holders")))
 			.allMatch((minutes) -> minutes > 90);
 	}
@@ -203,10 +216,10 @@ class RequiredReplicasIntegrationTests {
 						.acquireAsync(LockSpec.of(this.key).withTtl(TTL).withWaitTime(TTL));
 					// The caller asks again only after a refusal
 					long before = alone.commandCalls().getOrDefault("wait", 0L);
-					patiently()
+					Patience.await()
 						.until(() -> call.isDone() || alone.commandCalls().getOrDefault("wait", 0L) > before + 2);
 					assertThat(call.cancel(false)).as("still waiting").isTrue();
-					patiently().until(() -> alone.cli("GET", this.lock) == null);
+					Patience.await().until(() -> alone.cli("GET", this.lock) == null);
 				});
 		}
 	}
@@ -227,7 +240,7 @@ class RequiredReplicasIntegrationTests {
 			});
 			case HAND_OVER -> {
 				LeaseRequest holder = hold("holder");
-				patiently().until(() -> ((Busy) get(this.needsNone.acquire(request("a"), true))).queued());
+				Patience.await().until(() -> ((Busy) get(this.needsNone.acquire(request("a"), true))).queued());
 				get(this.needsNone.release(holder));
 				yield store.acquire(request("a"), true);
 			}
@@ -252,7 +265,7 @@ class RequiredReplicasIntegrationTests {
 		LeaseRequest request = kind.isEmpty() ? request("a") : besideALongerLease(kind);
 		this.secondReplica.pause();
 		this.needsBoth.acquire(elsewhere("ahead"), false);
-		patiently().until(this::waitsForReplicas);
+		Patience.await().until(this::waitsForReplicas);
 		CompletionStage<List<AcquireReply>> replies = this.needsBoth.recheck(List.of(elsewhere("beside"), request));
 		// Redis answers this after the grants
 		get(this.needsBoth.release(elsewhere("nobody")));

@@ -78,9 +78,9 @@ class SharedBatchesIntegrationTests {
 		Map<String, Long> expected = new HashMap<>();
 		for (int call = 0; call < 200; call++) {
 			List<Action> actions = Stream
-				.generate(() -> new Action(verbs.get(random.nextInt(verbs.size())), random.nextInt(5) + "~",
+				.generate(() -> new Action(verbs.get(random.nextInt(verbs.size())), random.nextInt(4) + "~",
 						random.nextLong(1, 4)))
-				.limit(random.nextInt(1, 8))
+				.limit(random.nextInt(1, 25))
 				.toList();
 			run(actions);
 			for (Action action : actions) {

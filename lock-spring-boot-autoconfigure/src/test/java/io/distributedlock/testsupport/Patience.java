@@ -17,7 +17,7 @@ public final class Patience {
 	 * Begin a wait that looks often, and gives up only so that a broken test ends.
 	 * @return the wait, which still needs its condition
 	 */
-	public static ConditionFactory patiently() {
+	public static ConditionFactory await() {
 		return Awaitility.await()
 			.pollInSameThread()
 			.pollDelay(Duration.ZERO)

@@ -2,8 +2,10 @@ package io.distributedlock.redis.redlock;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.store.AcquireReply;
@@ -205,6 +207,64 @@ class RedlockMajorityIntegrationTests {
 	}
 
 	@Test
+	void quarantineBeginsAnewWhenAKnownNodeRestarts() {
+		// The longest ttl, and a hundredth of it for the drift of the clocks
+		Duration whole = Duration.ofSeconds(1010);
+		try (RedisServerProcess restarting = RedisServerProcess.start()) {
+			RedlockLockStore careful = RedlockServers.store(
+					List.of(restarting, this.nodes.server(1), this.nodes.server(2)),
+					RedlockServers.forgetful(Duration.ofSeconds(1000)));
+			try {
+				catchThrowable(() -> get(careful.start("careful@host/2:random", new PatientListener())));
+				Callable<Duration> quarantine = () -> careful.nodes().get(0).quarantine();
+				await().until(quarantine, (left) -> !left.isZero() && left.compareTo(whole.minusMillis(100)) < 0);
+				long restartedAt = System.nanoTime();
+				restarting.kill();
+				await().until(quarantine, Duration::isZero);
+				restarting.restart();
+				Duration left = await().until(quarantine, (time) -> !time.isZero());
+				assertThat(left.plusNanos(System.nanoTime() - restartedAt)).isGreaterThanOrEqualTo(whole);
+			}
+			finally {
+				careful.stop();
+			}
+		}
+	}
+
+	@Test
+	void twoOfFiveNodesAreNoMajority() {
+		try (RedlockServers more = RedlockServers.start(2)) {
+			RedlockLockStore five = RedlockServers.store(
+					Stream.concat(this.nodes.all().stream(), more.all().stream()).toList(), RedlockServers.patient());
+			try {
+				get(five.start("five@host/2:random", new PatientListener()));
+				await().until(() -> RedlockServers.allVote(five));
+				giveToAnother(0, 1, 2);
+				assertThat(get(five.acquire(this.request, false))).isInstanceOf(Busy.class);
+			}
+			finally {
+				five.stop();
+			}
+		}
+	}
+
+	@Test
+	void serverThatIsListedUnderTwoAddressesVotesOnce() {
+		RedlockLockStore doubled = RedlockServers
+			.store(List.of(this.nodes.server(0), this.nodes.proxy(0), this.nodes.server(1)), RedlockServers.patient());
+		try {
+			catchThrowable(() -> get(doubled.start("doubled@host/2:random", new PatientListener())));
+			await().until(() -> doubled.nodes()
+				.stream()
+				.anyMatch((node) -> String.valueOf(node.problem()).contains("the same Redis server")));
+			assertThat(RedlockServers.allVote(doubled)).isFalse();
+		}
+		finally {
+			doubled.stop();
+		}
+	}
+
+	@Test
 	void eachLeaseOfARenewalNeedsAMajorityOfItsOwn() {
 		LeaseRequest other = new LeaseRequest("beside", INSTANCE + "#beside", this.request.ttl());
 		get(this.store.acquire(other, false));
@@ -220,8 +280,8 @@ class RedlockMajorityIntegrationTests {
 	void eachRequestOfABatchNeedsAMajorityOfItsOwn() {
 		giveToAnother(1, 2);
 		LeaseRequest other = new LeaseRequest("free", INSTANCE + "#free", this.request.ttl());
-		assertThat(get(this.store.recheck(List.of(other, this.request)))).hasExactlyElementsOfTypes(Granted.class,
-				Busy.class);
+		assertThat(get(this.store.recheck(List.of(this.request, other)))).hasExactlyElementsOfTypes(Busy.class,
+				Granted.class);
 	}
 
 	@Test

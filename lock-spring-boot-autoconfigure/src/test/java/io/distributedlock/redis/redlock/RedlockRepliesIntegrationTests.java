@@ -12,6 +12,7 @@ import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.AcquireReply.Granted;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.Patience;
 import io.distributedlock.testsupport.PatientListener;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -25,7 +26,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-import static io.distributedlock.testsupport.Patience.patiently;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -65,7 +65,7 @@ class RedlockRepliesIntegrationTests {
 	void chooseLock() {
 		this.key = "key-" + this.keys.incrementAndGet();
 		this.lock = "lock:{" + this.key + "}";
-		patiently().until(() -> RedlockServers.allVote(this.store));
+		Patience.await().until(() -> RedlockServers.allVote(this.store));
 	}
 
 	@AfterEach
@@ -76,9 +76,7 @@ class RedlockRepliesIntegrationTests {
 	@ParameterizedTest
 	@ValueSource(strings = { "a", "a~" })
 	void votesWhoseRepliesAreLostGrantNothingAndAreGivenBack(String name) {
-		loseNextReply(1);
-		loseNextReply(2);
-		assertThat(catchThrowable(() -> get(ask(name)))).hasCauseInstanceOf(LockStoreUnavailableException.class);
+		askAndLoseTwoReplies(name);
 		IntStream.range(0, 3).forEach(this::awaitVoteGivenBack);
 	}
 
@@ -87,7 +85,7 @@ class RedlockRepliesIntegrationTests {
 		IntStream.of(0, 1).forEach((i) -> this.nodes.server(i).cli("SET", this.lock, "another"));
 		this.nodes.proxy(2).delayReplies(Duration.ofHours(1));
 		assertThat(get(ask("a"))).isInstanceOf(Busy.class);
-		patiently().until(() -> holder(2) != null);
+		Patience.await().until(() -> holder(2) != null);
 		this.nodes.proxy(2).reset();
 		this.nodes.proxy(2).pass();
 		awaitVoteGivenBack(2);
@@ -96,10 +94,7 @@ class RedlockRepliesIntegrationTests {
 	@Test
 	void holderKeepsItsVotesIfTheRepliesToARepeatedRequestAreLost() {
 		holdOnAllNodes("a");
-		loseNextReply(1);
-		loseNextReply(2);
-		assertThat(catchThrowable(() -> get(ask("a")))).hasCauseInstanceOf(LockStoreUnavailableException.class);
-		patiently().until(() -> RedlockServers.allVote(this.store));
+		askAndLoseTwoReplies("a");
 		assertThat(get(ask("b"))).isInstanceOf(Busy.class);
 	}
 
@@ -117,7 +112,7 @@ class RedlockRepliesIntegrationTests {
 		holdOnAllNodes("a");
 		this.nodes.proxy(2).refuse();
 		this.nodes.proxy(2).reset();
-		patiently().until(() -> this.store.quorumMargin() == 0);
+		Patience.await().until(() -> this.store.quorumMargin() == 0);
 		assertThat(get(this.store.release(request("a")))).isTrue();
 		this.nodes.proxy(2).pass();
 		awaitVoteGivenBack(2);
@@ -150,18 +145,27 @@ class RedlockRepliesIntegrationTests {
 		assertThat(holder(2)).isNull();
 	}
 
-	private void loseNextReply(int node) {
-		this.nodes.proxy(node).cutReplyWhen(FaultProxy.nth(1, (command) -> command.contains(this.lock)));
+	/**
+	 * Let a request fail, and wait until the store has replaced both connections.
+	 */
+	private void askAndLoseTwoReplies(String name) {
+		List<FaultProxy> cut = List.of(this.nodes.proxy(1), this.nodes.proxy(2));
+		List<Integer> before = cut.stream().map(FaultProxy::acceptedConnections).toList();
+		cut.forEach((proxy) -> proxy.cutReplyWhen(FaultProxy.nth(1, (command) -> command.contains(this.lock))));
+		assertThat(catchThrowable(() -> get(ask(name)))).hasCauseInstanceOf(LockStoreUnavailableException.class);
+		Patience.await()
+			.until(() -> IntStream.of(0, 1).allMatch((i) -> cut.get(i).acceptedConnections() > before.get(i))
+					&& RedlockServers.allVote(this.store));
 	}
 
 	private void holdOnAllNodes(String name) {
 		assertThat(get(ask(name))).isInstanceOf(Granted.class);
-		patiently().until(() -> IntStream.range(0, 3).allMatch((i) -> holder(i) != null));
+		Patience.await().until(() -> IntStream.range(0, 3).allMatch((i) -> holder(i) != null));
 	}
 
 	private void awaitVoteGivenBack(int node) {
 		// The counter key shows that the node has voted
-		patiently()
+		Patience.await()
 			.until(() -> this.nodes.server(node).cli("GET", this.lock + ":fence") != null && holder(node) == null);
 	}
 
