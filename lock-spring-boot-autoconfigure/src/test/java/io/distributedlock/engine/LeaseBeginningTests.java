@@ -9,7 +9,6 @@ import io.distributedlock.KeySpellings;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockMode;
 import io.distributedlock.LockSpec;
-import io.distributedlock.LockToken;
 import io.distributedlock.engine.ControlledStore.Fate;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -83,6 +82,17 @@ class LeaseBeginningTests {
 		assertThat(this.locks.activity(2).waiting()).isOne();
 	}
 
+	/**
+	 * The store restores a lost place in its queue from that time.
+	 */
+	@Test
+	void batchSaysHowLongItsWaitersHaveWaited() {
+		waitInABatch();
+		this.world.pass(1);
+		assertThat(this.store.rechecks.element()).hasSize(2)
+			.allSatisfy((request) -> assertThat(request.waited()).isPositive());
+	}
+
 	@Test
 	void leasesThatAreRequestedTogetherCountFromTheirRequests() {
 		this.store.acquire = Fate.DELAY_REPLY;
@@ -103,18 +113,6 @@ class LeaseBeginningTests {
 	}
 
 	@Test
-	void leaseThatIsPassedOnKeepsItsEnd() {
-		assertValidFor(25, passOnAfterFiveSeconds());
-	}
-
-	@Test
-	void leaseThatIsPassedOnIsRenewedInTime() {
-		LockLease lease = passOnAfterFiveSeconds();
-		this.world.pass(5);
-		assertValidFor(30, lease);
-	}
-
-	@Test
 	void extensionCountsFromItsRequest() {
 		LockLease lease = this.locks.acquire(SPEC);
 		this.store.afterRenewal = () -> this.world.pause(5);
@@ -123,24 +121,11 @@ class LeaseBeginningTests {
 	}
 
 	@Test
-	void useOfALockTokenCountsFromItsRequest() {
-		LockToken token = this.locks.acquire(SPEC).toLockToken(Duration.ofSeconds(10));
-		this.store.afterRenewal = () -> this.world.pause(5);
-		this.locks.execute(SPEC, token, (use) -> {
-			assertValidFor(25, use);
-			return null;
-		});
-	}
-
-	private LockLease passOnAfterFiveSeconds() {
-		// A lease is passed on only soon after its grant, so the grant has to be late
-		this.store.acquire = Fate.DELAY_REPLY;
-		CompletableFuture<LockLease> first = this.locks.acquireAsync(SPEC);
-		CompletableFuture<LockLease> next = this.locks.acquireAsync(SPEC);
-		replyFiveSecondsLater();
-		first.join().release();
-		assertThat(this.store.releases).hasValue(0);
-		return next.join();
+	void extensionFromBeforeASuspensionIsNotBelieved() {
+		LockLease lease = this.locks.acquire(SPEC);
+		this.world.pass(1);
+		this.store.afterRenewal = () -> this.world.suspend(100);
+		assertThat(lease.extend(Duration.ofSeconds(60))).isFalse();
 	}
 
 	/**

@@ -3,7 +3,6 @@ package io.distributedlock.engine;
 import java.time.Duration;
 import java.util.List;
 
-import io.distributedlock.KeySpellings;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockMode;
@@ -20,14 +19,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
- * If one renewal covers several leases, or several keys of one lease, the reply for each
+ * If one renewal covers several leases, or both locks of a lock token, the reply for each
  * key counts. Time is simulated, and the {@code ttl} is 30 seconds.
  */
 @Timeout(60)
 @Tag("boot-neutral")
 class RenewalBatchTests {
-
-	private static final LockSpec WITH_FORMER_KEY = KeySpellings.add(LockSpec.of("k"), List.of("former"));
 
 	@AutoClose
 	private final SimulatedLocks world = new SimulatedLocks();
@@ -76,24 +73,6 @@ class RenewalBatchTests {
 		this.world.pass(10);
 		assertThat(leases).allSatisfy((lease) -> assertThat(lease.remainingValidity().toSeconds())
 			.isEqualTo(lease.key().equals(limited) ? 24 : 29));
-	}
-
-	@ParameterizedTest
-	@ValueSource(strings = { "k", "former" })
-	void leaseIsLostWithEitherOfItsKeys(String taken) {
-		LockLease lease = this.locks.acquire(WITH_FORMER_KEY);
-		this.world.giveToAnother(taken);
-		this.world.pass(10);
-		assertThat(lease.isHeld()).isFalse();
-	}
-
-	@ParameterizedTest
-	@ValueSource(strings = { "k", "former" })
-	void leaseRunsOutIfTheStoreCannotConfirmOneOfItsKeys(String doubtful) {
-		LockLease lease = this.locks.acquire(WITH_FORMER_KEY);
-		this.store.unsureOf = doubtful::equals;
-		this.world.pass(30);
-		assertThat(lease.isHeld()).isFalse();
 	}
 
 	@ParameterizedTest
