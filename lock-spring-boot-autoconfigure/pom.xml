@@ -394,8 +394,8 @@
 			<id>mutation</id>
 			<!-- As properties, so that the command line can replace them -->
 			<properties>
-				<targetClasses>io.distributedlock.engine.*,io.distributedlock.internal.*,io.distributedlock.interceptor.*,io.distributedlock.job.*,io.distributedlock.once.*,io.distributedlock.transaction.*</targetClasses>
-				<targetTests>io.distributedlock.engine.*Tests,io.distributedlock.internal.*Tests,io.distributedlock.memory.*Tests,io.distributedlock.interceptor.*Tests,io.distributedlock.job.*Tests,io.distributedlock.once.*Tests,io.distributedlock.transaction.*Tests,io.distributedlock.autoconfigure.*InterceptorConfigurationTests,io.distributedlock.autoconfigure.ScheduledLockTests</targetTests>
+				<targetClasses>io.distributedlock.engine.*,io.distributedlock.internal.*,io.distributedlock.interceptor.*,io.distributedlock.job.*,io.distributedlock.once.*,io.distributedlock.redis.*,io.distributedlock.store.*,io.distributedlock.transaction.*</targetClasses>
+				<targetTests>io.distributedlock.engine.*Tests,io.distributedlock.internal.*Tests,io.distributedlock.memory.*Tests,io.distributedlock.interceptor.*Tests,io.distributedlock.job.*Tests,io.distributedlock.once.*Tests,io.distributedlock.redis.*Tests,io.distributedlock.store.*Tests,io.distributedlock.transaction.*Tests,io.distributedlock.autoconfigure.*InterceptorConfigurationTests,io.distributedlock.autoconfigure.ScheduledLockTests</targetTests>
 				<threads>2</threads>
 			</properties>
 			<build>
@@ -417,9 +417,6 @@
 							<excludedGroups>
 								<excludedGroup>${test.excluded-groups}</excludedGroup>
 							</excludedGroups>
-							<excludedTestClasses>
-								<param>*IntegrationTests</param>
-							</excludedTestClasses>
 							<!-- A message, or a check of what only this project passes -->
 							<avoidCallsTo>
 								<avoidCallsTo>org.apache.commons.logging</avoidCallsTo>
@@ -428,6 +425,8 @@
 							<jvmArgs>
 								<jvmArg>-XX:TieredStopAtLevel=1</jvmArg>
 								<jvmArg>-XX:+UseSerialGC</jvmArg>
+								<!-- For ChildProcess: the servers of a mutant that hangs must end with it -->
+								<jvmArg>-Dtest.watchdog=true</jvmArg>
 								<!-- For MutationTestDiscovery -->
 								<jvmArg>-Djunit.jupiter.extensions.autodetection.include=io.distributedlock.*</jvmArg>
 							</jvmArgs>

@@ -53,11 +53,24 @@ final class ChildProcess implements AutoCloseable {
 			process.destroyForcibly();
 		}
 		process.onExit().thenAccept(RUNNING::remove);
+		if (Boolean.getBoolean("test.watchdog")) {
+			startWatchdog(process);
+		}
 		ChildProcess child = new ChildProcess(process);
 		Thread thread = new Thread(child::collectOutput, "child-process-output-" + process.pid());
 		thread.setDaemon(true);
 		thread.start();
 		return child;
+	}
+
+	/**
+	 * Start a shell that kills a process when the pipe from this JVM closes. PIT kills
+	 * the JVM of a mutant that hangs, and no shutdown hook runs then.
+	 */
+	private static void startWatchdog(Process process) throws IOException {
+		Process watchdog = new ProcessBuilder("sh", "-c", "read line; kill -9 " + process.pid()).start();
+		// Not destroy(), which also closes the pipe
+		process.onExit().thenRun(watchdog.toHandle()::destroyForcibly);
 	}
 
 	private static void killAll() {
