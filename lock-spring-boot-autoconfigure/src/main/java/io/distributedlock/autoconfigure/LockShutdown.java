@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.interceptor.LockAdvisor;
@@ -99,8 +100,10 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 		ConfigurableListableBeanFactory beans = this.context.getBeanFactory();
 		// The jobs and the advisor outlast the locks, to report what the stop has given
 		// up
-		Set<String> needed = new HashSet<>(List.of(beans.getBeanNamesForType(JobRegistry.class, false, false)));
-		needed.addAll(List.of(beans.getBeanNamesForType(LockAdvisor.class, false, false)));
+		Set<String> needed = new HashSet<>();
+		Stream.of(JobRegistry.class, LockAdvisor.class)
+			.flatMap((type) -> Stream.of(beans.getBeanNamesForType(type, false, false)))
+			.forEach((name) -> addWithDependencies(name, needed));
 		this.destroyedLast.forEach((template) -> addWithDependencies(template, needed));
 		String[] names = beans.getSingletonNames();
 		for (String template : this.destroyedLast) {
