@@ -65,6 +65,16 @@ class ShedLockTests {
 	}
 
 	@Test
+	void newLockLastsAtLeastAsLongAsTheOldOne(TestLocks locks) {
+		LockConfiguration hourly = new LockConfiguration(Instant.now(), "refresh", Duration.ofHours(2),
+				Duration.ofHours(1));
+		Tokens tokens = new Tokens(locks.operations(), this.executor);
+		tokens.refresh(this.runs::incrementAndGet, hourly);
+		tokens.refresh(this.runs::incrementAndGet, hourly);
+		assertThat(this.runs).hasValue(1);
+	}
+
+	@Test
 	void assertionOfALockPassesInsideAnyTestLock(TestLocks locks) {
 		assertThatIllegalStateException().isThrownBy(LockLease::ensureCurrent);
 		String key = locks.operations().execute(LockSpec.of("test"), (lease) -> LockLease.ensureCurrent().key());

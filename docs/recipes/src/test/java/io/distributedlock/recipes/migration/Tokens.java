@@ -19,7 +19,10 @@ class Tokens {
 	}
 
 	void refresh(Runnable task, LockConfiguration configuration) {
-		this.locks.tryAcquire(LockSpec.of("refresh").withWaitTime(Duration.ZERO)).ifPresent((lease) -> {
+		LockSpec spec = LockSpec.of("refresh")
+			.withWaitTime(Duration.ZERO)
+			.withMinHold(configuration.getLockAtLeastFor());
+		this.locks.tryAcquire(spec).ifPresent((lease) -> {
 			try (lease) {
 				// In step 2, call task.run() instead
 				this.executor.executeWithLock(task, configuration);
