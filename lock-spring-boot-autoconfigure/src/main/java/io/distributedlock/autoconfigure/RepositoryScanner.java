@@ -19,7 +19,6 @@ import org.springframework.data.keyvalue.repository.KeyValueRepository;
 import org.springframework.data.redis.core.RedisHash;
 import org.springframework.data.repository.NoRepositoryBean;
 import org.springframework.data.repository.Repository;
-import org.springframework.data.repository.RepositoryDefinition;
 import org.springframework.data.repository.core.support.AbstractRepositoryMetadata;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
@@ -37,7 +36,6 @@ final class RepositoryScanner extends ClassPathScanningCandidateComponentProvide
 		super(false, environment);
 		this.beanFactory = beanFactory;
 		addIncludeFilter(new AssignableTypeFilter(Repository.class));
-		addIncludeFilter(new AnnotationTypeFilter(RepositoryDefinition.class, true, true));
 		addExcludeFilter(new AnnotationTypeFilter(NoRepositoryBean.class));
 	}
 
