@@ -12,6 +12,9 @@ enum Adapter {
 	SPRING_INTEGRATION("distributedLockRegistry", "org.springframework.integration.support.locks.LockRegistry",
 			"io.distributedlock.autoconfigure.LockRegistryAutoConfiguration");
 
+	static final String DO_NOT_SWITCH = "The two do not exclude each other, so do not change from one to the "
+			+ "other in a rolling deployment.";
+
 	final String bean;
 
 	final String type;

@@ -28,9 +28,6 @@ final class AdapterPostProcessor
 
 	private static final Log logger = LogFactory.getLog(AdapterPostProcessor.class);
 
-	private static final String DO_NOT_SWITCH = "The two do not exclude each other, so do not change from one to the "
-			+ "other in a rolling deployment.";
-
 	private List<Rivalry> rivalries = List.of();
 
 	@Override
@@ -70,15 +67,15 @@ final class AdapterPostProcessor
 				.ifPresent((user) -> logger
 					.warn(("Bean '%s' has a field or parameter '%s', which could mean the starter's "
 							+ "bean of that name or %s. Say with @Qualifier which one it needs. %s")
-						.formatted(user, ours, rivalry.others(), DO_NOT_SWITCH)));
+						.formatted(user, ours, rivalry.others(), Adapter.DO_NOT_SWITCH)));
 			rivalry.jobWithoutProvider()
 				.filter((job) -> rivalry.beans().containsBeanDefinition(ours))
-				.ifPresent(
-						(job) -> logger.warn(("ShedLock may fail the jobs of bean '%s', because it finds the starter's "
-								+ "'%s' beside %s. Name one with @LockProviderToUse on each job, or add %s to "
-								+ "'spring.autoconfigure.exclude' if nothing needs the starter's. %s")
-							.formatted(job, ours, rivalry.others(), rivalry.adapter().autoConfiguration,
-									DO_NOT_SWITCH)));
+				.ifPresent((job) -> logger
+					.warn(("ShedLock may fail the jobs of bean '%s', because it finds the starter's "
+							+ "'%s' beside %s. Name one with @LockProviderToUse on each job, or add %s to "
+							+ "'spring.autoconfigure.exclude' if nothing needs the starter's. %s")
+						.formatted(job, ours, rivalry.others(), rivalry.adapter().autoConfiguration,
+								Adapter.DO_NOT_SWITCH)));
 		}
 	}
 

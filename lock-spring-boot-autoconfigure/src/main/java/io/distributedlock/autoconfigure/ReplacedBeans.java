@@ -42,7 +42,7 @@ final class ReplacedBeans {
 	}
 
 	private static void report(ConfigurableListableBeanFactory beans, String source, String type, List<String> found) {
-		// Whoever asks for a type of this library knows of its beans
+		// A condition that names a type of this library expects the starter's beans
 		if (type.startsWith("io.distributedlock.")
 				|| !found.stream().allMatch((name) -> StarterBeans.contains(beans, name))) {
 			return;
@@ -50,9 +50,8 @@ final class ReplacedBeans {
 		String remedy = Stream.of(Adapter.values())
 			.filter((adapter) -> found.contains(adapter.bean))
 			.map((adapter) -> ("To use theirs, add %s to 'spring.autoconfigure.exclude'. To keep the starter's "
-					+ "without this warning, declare it as a bean of your own: see docs/migration.md. The two do not "
-					+ "exclude each other, so do not change from one to the other in a rolling deployment.")
-				.formatted(adapter.autoConfiguration))
+					+ "without this warning, declare it as a bean of your own: see docs/migration.md. %s")
+				.formatted(adapter.autoConfiguration, Adapter.DO_NOT_SWITCH))
 			.findFirst()
 			.orElse("The application can have both, so let that condition ask for the name of its own bean instead.");
 		logger.warn("%s is left out, because its condition has found the starter's %s %s. %s".formatted(source,
