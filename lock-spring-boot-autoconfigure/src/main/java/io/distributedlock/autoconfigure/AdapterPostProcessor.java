@@ -19,7 +19,7 @@ import org.springframework.beans.factory.support.BeanDefinitionRegistry;
  * applications of which {@link ReplacedBeans} warns.
  * <p>
  * Both beans are fallbacks, so they can stay for an application that asks for them. Only
- * ShedLock up to 7.2.0 counts its providers, and then fails each job that names none. So
+ * ShedLock 6.0 to 7.2.0 counts its providers, and then fails each job that names none. So
  * ours is withdrawn only from an application that has such a job, and cannot work as it
  * is.
  */
@@ -38,13 +38,15 @@ final class AdapterPostProcessor
 			.filter((rivalry) -> !rivalry.others().isEmpty())
 			.toList();
 		this.rivalries.forEach((rivalry) -> giveWay(beans, rivalry));
+		this.rivalries.forEach(ReplacedBeans::reportFallbacks);
 		ReplacedBeans.report(beans);
 	}
 
 	private static void giveWay(ConfigurableListableBeanFactory beans, Rivalry rivalry) {
 		String ours = rivalry.adapter().bean;
-		// Spring ignores the name of a fallback, and cannot choose between two of them
-		if (rivalry.userByImplicitName().isPresent() || rivalry.othersAreFallbacks()) {
+		// Spring ignores the name of a fallback, and cannot choose between two of them.
+		// getBean also passes over a fallback for a bean that is no default candidate.
+		if (rivalry.userByImplicitName().isPresent() || rivalry.othersGiveWay()) {
 			beans.getBeanDefinition(ours).setFallback(false);
 		}
 		if (rivalry.jobWithoutProvider().isPresent() && !rivalry.isOursNeeded()

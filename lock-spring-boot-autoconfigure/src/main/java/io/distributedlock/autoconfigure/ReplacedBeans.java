@@ -13,19 +13,20 @@ import org.springframework.boot.autoconfigure.condition.ConditionEvaluationRepor
 import org.springframework.util.ClassUtils;
 
 /**
- * Warns of a bean that a later auto-configuration leaves out only because the starter has
- * one of the same type. The starter's bean stays: instances that are already running use
- * it, and new ones must exclude them.
+ * Warns of a bean of a later auto-configuration that is left out or not chosen only
+ * because the starter has one of the same type. The starter's bean stays: instances that
+ * are already running use it, and new ones must exclude them.
  */
 final class ReplacedBeans {
 
 	private static final Log logger = LogFactory.getLog(ReplacedBeans.class);
 
 	/**
-	 * Spring Boot's message for a condition that has found beans of just one type.
+	 * Spring Boot's message for a condition that has found beans of just one type. The
+	 * first group has that type without its type arguments.
 	 */
 	private static final Pattern FOUND = Pattern
-		.compile("@ConditionalOnMissingBean \\([^']*\\) found beans of type '([^']+)' ([^']+)$");
+		.compile("@ConditionalOnMissingBean \\([^']*\\) found beans of type '([^'<]+)[^']*' ([^']+)$");
 
 	private ReplacedBeans() {
 	}
@@ -49,13 +50,25 @@ final class ReplacedBeans {
 		}
 		String remedy = Stream.of(Adapter.values())
 			.filter((adapter) -> found.contains(adapter.bean))
-			.map((adapter) -> ("To use theirs, add %s to 'spring.autoconfigure.exclude'. To keep the starter's "
-					+ "without this warning, declare it as a bean of your own: see docs/migration.md. %s")
-				.formatted(adapter.autoConfiguration, Adapter.DO_NOT_SWITCH))
+			.map(ReplacedBeans::howToChoose)
 			.findFirst()
 			.orElse("The application can have both, so let that condition ask for the name of its own bean instead.");
 		logger.warn("%s is left out, because its condition has found the starter's %s %s. %s".formatted(source,
 				ClassUtils.getShortName(type), found, remedy));
+	}
+
+	static void reportFallbacks(Rivalry rivalry) {
+		Adapter adapter = rivalry.adapter();
+		for (String fallback : rivalry.replacedFallbacks()) {
+			logger.warn("Bean '%s' is a fallback, so it gives way to the starter's %s [%s]. %s".formatted(fallback,
+					ClassUtils.getShortName(adapter.type), adapter.bean, howToChoose(adapter)));
+		}
+	}
+
+	private static String howToChoose(Adapter adapter) {
+		return ("To use theirs, add %s to 'spring.autoconfigure.exclude'. To keep the starter's "
+				+ "without this warning, declare it as a bean of your own: see docs/migration.md. %s")
+			.formatted(adapter.autoConfiguration, Adapter.DO_NOT_SWITCH);
 	}
 
 }

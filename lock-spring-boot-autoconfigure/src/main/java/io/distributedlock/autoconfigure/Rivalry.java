@@ -19,7 +19,9 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.annotation.Qualifier;
+import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
@@ -41,6 +43,8 @@ record Rivalry(ConfigurableListableBeanFactory beans, Adapter adapter, Class<?> 
 
 	private static final String SHEDLOCK = "net.javacrumbs.shedlock.spring.";
 
+	private static final String PROVIDER_TO_USE = SHEDLOCK + "annotation.LockProviderToUse";
+
 	static Rivalry of(ConfigurableListableBeanFactory beans, Adapter adapter) {
 		Class<?> type = ClassUtils.resolveClassName(adapter.type, beans.getBeanClassLoader());
 		return new Rivalry(beans, adapter, Objects.requireNonNull(beans.getType(adapter.bean, false)),
@@ -49,10 +53,33 @@ record Rivalry(ConfigurableListableBeanFactory beans, Adapter adapter, Class<?> 
 					.toList());
 	}
 
-	boolean othersAreFallbacks() {
-		return this.others.stream()
-			.allMatch((name) -> this.beans.containsBeanDefinition(name)
-					&& this.beans.getBeanDefinition(name).isFallback());
+	/**
+	 * Return whether each other bean is declared to give way to an ordinary one.
+	 */
+	boolean othersGiveWay() {
+		return this.others.stream().allMatch((name) -> isDeclared(name, (bean) -> bean.isFallback() || isSpare(bean)));
+	}
+
+	/**
+	 * Return the fallbacks that Spring would choose if the starter had no bean.
+	 */
+	List<String> replacedFallbacks() {
+		if (!othersGiveWay() || !this.beans.containsBeanDefinition(this.adapter.bean)) {
+			return List.of();
+		}
+		return this.others.stream().filter((name) -> !isDeclared(name, Rivalry::isSpare)).toList();
+	}
+
+	private boolean isDeclared(String name, Predicate<BeanDefinition> condition) {
+		return this.beans.containsBeanDefinition(name) && condition.test(this.beans.getBeanDefinition(name));
+	}
+
+	/**
+	 * Return whether a bean is meant only for those that ask for it by name.
+	 */
+	private static boolean isSpare(BeanDefinition bean) {
+		return !bean.isAutowireCandidate()
+				|| (bean instanceof AbstractBeanDefinition definition && !definition.isDefaultCandidate());
 	}
 
 	/**
@@ -101,13 +128,17 @@ record Rivalry(ConfigurableListableBeanFactory beans, Adapter adapter, Class<?> 
 		return findClass((type) -> Stream.of(ReflectionUtils.getUniqueDeclaredMethods(type))
 			.filter((method) -> annotationsOf(method).isPresent(SHEDLOCK + "annotation.SchedulerLock"))
 			.anyMatch((job) -> Stream.of(job, type, job.getDeclaringClass().getPackage())
-				.noneMatch((element) -> annotationsOf(element).isPresent(SHEDLOCK + "annotation.LockProviderToUse"))));
+				.noneMatch((element) -> annotationsOf(element).isPresent(PROVIDER_TO_USE))));
 	}
 
 	/**
-	 * Return whether ShedLock may be older than 7.2.1, which lets Spring choose.
+	 * Return whether ShedLock may have a version from 6.0, which has introduced
+	 * {@code @LockProviderToUse}, to 7.2.0. The other versions let Spring choose.
 	 */
 	private boolean shedLockCountsProviders() {
+		if (!ClassUtils.isPresent(PROVIDER_TO_USE, this.beans.getBeanClassLoader())) {
+			return false;
+		}
 		try {
 			String version = PropertiesLoaderUtils
 				.loadAllProperties("META-INF/maven/net.javacrumbs.shedlock/shedlock-spring/pom.properties",

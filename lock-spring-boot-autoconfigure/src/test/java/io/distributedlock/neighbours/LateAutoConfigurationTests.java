@@ -12,6 +12,7 @@ import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.autoconfigure.LockRegistryAutoConfiguration;
 import io.distributedlock.autoconfigure.ShedLockAutoConfiguration;
 import io.distributedlock.shedlock.DistributedLockProvider;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import io.distributedlock.testsupport.OwnLog;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
@@ -31,12 +32,14 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Fallback;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Primary;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
+import org.springframework.integration.support.locks.DistributedLock;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 
@@ -96,13 +99,62 @@ class LateAutoConfigurationTests {
 	}
 
 	@Test
-	void fallbackOfTheCompanyGivesWayToTheStarter() {
+	void fallbackOfTheCompanyGivesWayToTheStarterWithAWarning() {
 		beside(Fallbacks.class, ByInterface.class).run((context) -> {
 			assertThat(context.getBean(ByInterface.class).provider())
 				.isSameAs(context.getBean("distributedLockProvider"));
 			assertThat(context.getBean(ByInterface.class).registry())
 				.isSameAs(context.getBean("distributedLockRegistry"));
+			assertThat(warnings()).satisfiesExactly(
+					(provider) -> assertThat(provider).contains("'companyProvider'",
+							ShedLockAutoConfiguration.class.getName(), "rolling deployment"),
+					(registry) -> assertThat(registry).contains("'companyRegistry'",
+							LockRegistryAutoConfiguration.class.getName()));
 		});
+	}
+
+	@Test
+	void jobsOfAShedLockThatCountsKeepTheFallbackOfTheCompanyWithoutAWarning() {
+		beside(Fallbacks.class, Jobs.class).run((context) -> {
+			assertThat(context.getBean(Job.class).hasLockOfStarter()).isFalse();
+			assertThat(warnings()).noneMatch((warning) -> warning.contains("companyProvider"));
+		});
+	}
+
+	@ParameterizedTest
+	@ValueSource(classes = { NoDefaultCandidates.class, NoAutowireCandidates.class, SpareFallbacks.class })
+	void spareBeansDoNotReplaceThoseOfTheStarter(Class<?> spare) {
+		this.starter.withUserConfiguration(spare).run((context) -> {
+			assertThat(context.getBean(LockProvider.class)).isSameAs(context.getBean("distributedLockProvider"));
+			assertThat(context.getBean(LockRegistry.class)).isSameAs(context.getBean("distributedLockRegistry"));
+			assertThat(warnings()).isEmpty();
+		});
+	}
+
+	@Test
+	void beanThatIsNoAutowireCandidateDoesNotHelpAFallbackToWin() {
+		beside(Fallbacks.class, NoAutowireCandidates.class).run((context) -> {
+			assertThat(context.getBean(LockProvider.class)).isSameAs(context.getBean("distributedLockProvider"));
+			assertThat(warnings()).hasSize(2).allMatch((warning) -> warning.startsWith("Bean 'company"));
+		});
+	}
+
+	@ParameterizedTest
+	@ValueSource(classes = { Fallbacks.class, NoDefaultCandidates.class })
+	void providerStaysWithAShedLockBeforeVersionSix(Class<?> other) {
+		// The job is lazy, because that class loader cannot define its proxy
+		beside(other, ShedLock.class).withClassLoader(new FilteredClassLoader(LockProviderToUse.class))
+			.withBean(Job.class, Job::new, (job) -> job.setLazyInit(true))
+			.run((context) -> assertThat(context.getBean(LockProvider.class))
+				.isInstanceOf(DistributedLockProvider.class));
+	}
+
+	@Test
+	@NeedsSpringBoot4("the type argument of LockRegistry")
+	void warningNamesAGenericTypeWithoutItsArguments() {
+		beside(Generic.class).run((context) -> assertThat(warnings()).singleElement()
+			.asString()
+			.contains("the starter's LockRegistry [distributedLockRegistry]"));
 	}
 
 	@Test
@@ -242,6 +294,55 @@ class LateAutoConfigurationTests {
 		SchedulingConfigurer companyScheduler() {
 			return (registrar) -> {
 			};
+		}
+
+	}
+
+	static class NoDefaultCandidates {
+
+		@Bean(defaultCandidate = false)
+		LockProvider spareProvider() {
+			return new CompanyProvider();
+		}
+
+		@Bean(defaultCandidate = false)
+		DefaultLockRegistry spareRegistry() {
+			return new DefaultLockRegistry();
+		}
+
+	}
+
+	static class NoAutowireCandidates {
+
+		@Bean(autowireCandidate = false)
+		LockProvider spareProvider() {
+			return new CompanyProvider();
+		}
+
+		@Bean(autowireCandidate = false)
+		DefaultLockRegistry spareRegistry() {
+			return new DefaultLockRegistry();
+		}
+
+	}
+
+	static class SpareFallbacks {
+
+		@Bean(defaultCandidate = false)
+		@Fallback
+		LockProvider spareProvider() {
+			return new CompanyProvider();
+		}
+
+	}
+
+	@AutoConfiguration
+	static class Generic {
+
+		@Bean
+		@ConditionalOnMissingBean
+		LockRegistry<DistributedLock> companyRegistry() {
+			throw new IllegalStateException("The starter replaces this bean");
 		}
 
 	}
