@@ -22,8 +22,6 @@ import org.springframework.core.io.ResourceLoader;
 import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
 import org.springframework.core.io.support.PropertiesLoaderUtils;
 import org.springframework.core.type.AnnotationMetadata;
-import org.springframework.core.type.filter.AnnotationTypeFilter;
-import org.springframework.data.repository.RepositoryDefinition;
 import org.springframework.data.repository.config.AnnotationRepositoryConfigurationSource;
 import org.springframework.data.repository.core.support.AbstractRepositoryMetadata;
 import org.springframework.data.repository.core.support.RepositoryFactorySupport;
@@ -119,9 +117,7 @@ record DroppedRepositories(String module, String annotation, DefaultListableBean
 		if (!enabled.isEmpty()) {
 			return enabled.stream().flatMap(List::stream).toList();
 		}
-		RepositoryScanner scanner = new RepositoryScanner(this.environment, this.beans);
-		scanner.addIncludeFilter(new AnnotationTypeFilter(RepositoryDefinition.class, false));
-		return isAutoConfigured() ? scanner.findAll() : List.of();
+		return isAutoConfigured() ? new RepositoryScanner(this.environment, this.beans).findAll() : List.of();
 	}
 
 	private List<Class<?>> scannedBy(AnnotationMetadata metadata, Class<? extends Annotation> enable) {

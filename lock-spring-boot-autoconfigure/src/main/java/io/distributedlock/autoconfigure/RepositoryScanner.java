@@ -19,6 +19,7 @@ import org.springframework.data.keyvalue.repository.KeyValueRepository;
 import org.springframework.data.redis.core.RedisHash;
 import org.springframework.data.repository.NoRepositoryBean;
 import org.springframework.data.repository.Repository;
+import org.springframework.data.repository.RepositoryDefinition;
 import org.springframework.data.repository.core.support.AbstractRepositoryMetadata;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
@@ -36,6 +37,7 @@ final class RepositoryScanner extends ClassPathScanningCandidateComponentProvide
 		super(false, environment);
 		this.beanFactory = beanFactory;
 		addIncludeFilter(new AssignableTypeFilter(Repository.class));
+		addIncludeFilter(new AnnotationTypeFilter(RepositoryDefinition.class, false));
 		addExcludeFilter(new AnnotationTypeFilter(NoRepositoryBean.class));
 	}
 
@@ -80,6 +82,10 @@ final class RepositoryScanner extends ClassPathScanningCandidateComponentProvide
 	static boolean isOfRedis(Class<?> repository) {
 		return KeyValueRepository.class.isAssignableFrom(repository)
 				|| AnnotatedElementUtils.hasAnnotation(entityOf(repository), RedisHash.class);
+	}
+
+	static boolean extendsRepository(Class<?> repository) {
+		return Repository.class.isAssignableFrom(repository);
 	}
 
 	static Class<?> entityOf(Class<?> repository) {

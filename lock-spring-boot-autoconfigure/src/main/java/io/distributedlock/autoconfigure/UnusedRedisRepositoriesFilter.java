@@ -51,7 +51,10 @@ final class UnusedRedisRepositoriesFilter implements AutoConfigurationImportFilt
 				&& this.beanFactory != null && this.environment != null
 				&& !this.environment.containsProperty(PROPERTY)) {
 			List<Class<?>> repositories = new RepositoryScanner(this.environment, this.beanFactory).findAll();
-			matches[redis] = repositories.isEmpty() || repositories.stream().anyMatch(RepositoryScanner::isOfRedis);
+			// A @RepositoryDefinition of another store does not count, because its
+			// application may use beans that come with the repositories of Redis
+			matches[redis] = repositories.stream().noneMatch(RepositoryScanner::extendsRepository)
+					|| repositories.stream().anyMatch(RepositoryScanner::isOfRedis);
 		}
 		return matches;
 	}

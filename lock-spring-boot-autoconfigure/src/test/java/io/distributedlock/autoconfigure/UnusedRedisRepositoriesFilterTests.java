@@ -1,6 +1,9 @@
 package io.distributedlock.autoconfigure;
 
 import io.distributedlock.autoconfigure.repositories.mixed.Carts;
+import io.distributedlock.autoconfigure.repositories.other.Orders;
+import io.distributedlock.autoconfigure.repositories.otherdefinition.Archive;
+import io.distributedlock.autoconfigure.repositories.redisdefinition.Baskets;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -44,6 +47,22 @@ class UnusedRedisRepositoriesFilterTests {
 	}
 
 	@Test
+	void repositoryOfRedisWithADefinitionStays() {
+		try (ConfigurableApplicationContext context = run(RedisDefinition.class)) {
+			assertThat(context.getBeansOfType(Baskets.class)).hasSize(1);
+		}
+	}
+
+	@Test
+	void definitionOfAnotherStoreDecidesNothing() {
+		try (ConfigurableApplicationContext alone = run(OnlyOtherDefinition.class);
+				ConfigurableApplicationContext besideRepository = run(OtherDefinition.class)) {
+			assertThat(alone.getBeansOfType(KeyValueOperations.class)).hasSize(1);
+			assertThat(besideRepository.getBeansOfType(KeyValueOperations.class)).isEmpty();
+		}
+	}
+
+	@Test
 	void propertyTakesPrecedence(CapturedOutput output) {
 		run(io.distributedlock.autoconfigure.repositories.other.Application.class,
 				"--spring.data.redis.repositories.enabled=true")
@@ -70,6 +89,24 @@ class UnusedRedisRepositoriesFilterTests {
 	@EnableAutoConfiguration
 	@AutoConfigurationPackage(basePackages = { "", "io.distributedlock.autoconfigure.repositories.other" })
 	static class InDefaultPackage {
+
+	}
+
+	@EnableAutoConfiguration
+	@AutoConfigurationPackage(basePackageClasses = { Baskets.class, Orders.class })
+	static class RedisDefinition {
+
+	}
+
+	@EnableAutoConfiguration
+	@AutoConfigurationPackage(basePackageClasses = { Archive.class, Orders.class })
+	static class OtherDefinition {
+
+	}
+
+	@EnableAutoConfiguration
+	@AutoConfigurationPackage(basePackageClasses = Archive.class)
+	static class OnlyOtherDefinition {
 
 	}
 

@@ -1,0 +1,4 @@
+/**
+ * A repository of another store with {@code @RepositoryDefinition}.
+ */
+package io.distributedlock.autoconfigure.repositories.otherdefinition;
