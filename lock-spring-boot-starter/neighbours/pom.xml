@@ -12,7 +12,7 @@
 	<artifactId>neighbour-tests</artifactId>
 
 	<name>Lock Neighbour Tests</name>
-	<description>Tests the starter under a tracing agent and beside Spring Data JDBC and a newer ShedLock, which must stay out of the other application tests; not released</description>
+	<description>Tests the starter under a tracing agent and beside Spring Data JDBC, Spring Session and a newer ShedLock, which must stay out of the other application tests; not released</description>
 
 	<properties>
 		<dd-java-agent.version>1.68.1</dd-java-agent.version>
@@ -35,7 +35,32 @@
 		</dependency>
 		<dependency>
 			<groupId>org.springframework.boot</groupId>
+			<artifactId>spring-boot-session-data-redis</artifactId>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>org.springframework.boot</groupId>
+			<artifactId>spring-boot-session-jdbc</artifactId>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>org.springframework.boot</groupId>
 			<artifactId>spring-boot-starter-test</artifactId>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>org.springframework.session</groupId>
+			<artifactId>spring-session-data-redis</artifactId>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>org.springframework.session</groupId>
+			<artifactId>spring-session-jdbc</artifactId>
+			<scope>test</scope>
+		</dependency>
+		<dependency>
+			<groupId>org.springframework.boot</groupId>
+			<artifactId>spring-boot-starter-webmvc</artifactId>
 			<scope>test</scope>
 		</dependency>
 		<dependency>

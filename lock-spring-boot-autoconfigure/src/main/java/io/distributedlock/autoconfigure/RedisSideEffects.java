@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 
+import io.distributedlock.boot3.Boot3;
 import io.distributedlock.memory.MemoryLockStore;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -26,6 +27,8 @@ import org.springframework.util.ClassUtils;
  * Deals with what Spring Boot switches on because the starter brings Spring Data Redis
  * and Lettuce. In an application without a Redis, it replaces the Redis cache and removes
  * the Redis health check. In any other application, it only logs which property decides.
+ * HTTP sessions always stay where Spring Boot has put them, because moving them would log
+ * users out.
  * <p>
  * The connection factory and the templates always stay: they connect only when they are
  * used. Definitions are replaced afterwards, because a condition would have to change the
@@ -70,6 +73,12 @@ final class RedisSideEffects implements BeanDefinitionRegistryPostProcessor, Env
 		else if (cachesInRedis && !choseRedisCache) {
 			logger.warn("Spring Boot keeps the caches in Redis, as the starter for locks brings Spring Data Redis. "
 					+ "Set 'spring.cache.type' to 'redis' if you want that, or else to 'caffeine' or 'simple'");
+		}
+		if (use.leavesSessionStoreOpen()) {
+			logger.warn(("Spring Boot keeps the HTTP sessions in Redis, as the starter for locks brings Lettuce. "
+					+ "Set '%s.repository-type' to 'default' if you want that. To use the other store on the class path, "
+					+ "remove Spring Session's module for Redis. A change of the store logs all users out")
+				.formatted(Boot3.IN_USE ? "spring.session.redis" : "spring.session.data.redis"));
 		}
 		if (use.leavesClientOpen() && Stream.of("redisConnectionFactory", "redisConnectionFactoryVirtualThreads")
 			.anyMatch((bean) -> use.bootConfigurationOf(bean).endsWith(".LettuceConnectionConfiguration"))) {

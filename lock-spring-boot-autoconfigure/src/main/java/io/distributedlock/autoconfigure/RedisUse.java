@@ -21,6 +21,8 @@ final class RedisUse {
 
 	private static final String DATA = "org.springframework.data.redis.";
 
+	private static final String SESSION = "org.springframework.session.";
+
 	private static final List<String> CACHE_TYPES = List.of(DATA + "cache.RedisCacheConfiguration",
 			"org.springframework.boot.cache.autoconfigure.RedisCacheManagerBuilderCustomizer",
 			Boot3.CACHE + "RedisCacheManagerBuilderCustomizer");
@@ -31,9 +33,16 @@ final class RedisUse {
 	 */
 	private static final List<String> TYPES = List.of(DATA + "connection.RedisConnectionFactory",
 			DATA + "connection.RedisConfiguration", DATA + "repository.support.RedisRepositoryFactoryBean",
-			BootRedisType.DETAILS.className(), "org.springframework.session.data.redis.RedisSessionRepository",
-			"org.springframework.session.data.redis.ReactiveRedisSessionRepository",
+			BootRedisType.DETAILS.className(), SESSION + "data.redis.RedisSessionRepository",
+			SESSION + "data.redis.ReactiveRedisSessionRepository",
 			"org.springframework.test.context.DynamicPropertyRegistrar");
+
+	/**
+	 * The other stores that Spring Boot can choose for the sessions of servlets.
+	 */
+	private static final List<String> SERVLET_SESSIONS = List.of(SESSION + "jdbc.JdbcIndexedSessionRepository",
+			SESSION + "hazelcast.HazelcastIndexedSessionRepository",
+			SESSION + "data.mongo.MongoIndexedSessionRepository");
 
 	private final ConfigurableListableBeanFactory beanFactory;
 
@@ -80,6 +89,20 @@ final class RedisUse {
 	boolean leavesClientOpen() {
 		return isPresent("redis.clients.jedis.Jedis") && !isSet("spring.data.redis.client-type")
 				&& !isSet("spring.data.redis.lettuce");
+	}
+
+	/**
+	 * Return whether Spring Boot has preferred Redis to another store of Spring Session,
+	 * and no property shows that the application wants that.
+	 */
+	boolean leavesSessionStoreOpen() {
+		String chosen = bootConfigurationOf("springBootSessionRepositoryCustomizer");
+		if (!chosen.endsWith("RedisSessionConfiguration") || isSet("spring.session.redis")
+				|| isSet("spring.session.data.redis")) {
+			return false;
+		}
+		return chosen.contains("Reactive") ? isPresent(SESSION + "data.mongo.ReactiveMongoSessionRepository")
+				: SERVLET_SESSIONS.stream().anyMatch(this::isPresent);
 	}
 
 	/**

@@ -14,6 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.ApplicationRunner;
+import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.AutoConfigurationPackage;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -82,7 +83,7 @@ class DroppedRepositoriesIntegrationTests {
 	}
 
 	private static SpringApplicationBuilder application(Class<?>... beans) {
-		return new SpringApplicationBuilder(beans).sources(Shop.class);
+		return new SpringApplicationBuilder(beans).sources(Shop.class).web(WebApplicationType.NONE);
 	}
 
 	private static String report(CapturedOutput output) {
