@@ -35,6 +35,12 @@ import org.springframework.aot.hint.annotation.Reflective;
  * function of Kotlin holds it until it returns. Each subscription to a publisher takes
  * the lock anew, without blocking the thread of the subscriber.
  * <p>
+ * If an {@code @Async} method has returned a plain {@code Future}, interrupting its
+ * thread does not release the lock, because the task behind that future is still running.
+ * A cancelled call keeps its lock until its reactive transaction has ended, for at most
+ * 30 seconds. If a nested {@code REQUIRES_NEW} transaction is just committing, Spring may
+ * never report that end.
+ * <p>
  * A last parameter of type {@link LockLease} receives the lease. If there may be several
  * locks, its type is {@link LockLeases}. Callers pass null. The parameter is null in the
  * method if it runs without its lock.

@@ -45,6 +45,11 @@ public interface LockLease extends AutoCloseable {
 	 * in a statement that succeeds only if your fencing token is still there. A check
 	 * only at the write loses updates, because two holders can both read, and then write
 	 * in the order of their fencing tokens.
+	 * <p>
+	 * If only some callers hold the former spelling of a key, a later holder can get a
+	 * lower fencing token while the counter of one spelling is ahead. Each reader or
+	 * permit holder advances a counter by 64 microseconds, so a few dozen of them are
+	 * enough on loopback, and a few hundred with a round trip of 1 ms.
 	 * @return the fencing token
 	 */
 	long fencingToken();

@@ -32,6 +32,8 @@ import org.jspecify.annotations.Nullable;
  * <li>If an operator releases the lock by force, the lock token is invalid, and a running
  * action loses its lease.
  * <li>A {@code maxHold} limits the first time and each extension, but not their number.
+ * <li>While a node of Redlock does not reply, a use can prolong the lock token by up to
+ * the {@code ttl} of an earlier use.
  * <li>In meters and events, each call of {@code execute} or {@code release} counts as one
  * hold.
  * </ul>

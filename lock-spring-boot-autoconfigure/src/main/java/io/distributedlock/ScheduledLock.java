@@ -42,6 +42,16 @@ import org.springframework.core.annotation.AliasFor;
  * minute. If it runs once, or on Spring Boot's scheduler for virtual threads, every
  * instance runs the job. If the job has a {@link #minHold()} or a schedule of its own,
  * the call counts as a call by hand, and causes no warning.
+ * <p>
+ * These cases are rare:
+ * <ul>
+ * <li>If several tasks in the registrar are lambdas of one class, an instance reports
+ * their job as overdue only after it has seen the task call that job.
+ * <li>If a job with a {@code Trigger} of the application hangs, it is reported as overdue
+ * after the longest interval so far, or after a day if its first run hangs.
+ * <li>On a job of Quartz, an invalid annotation stops the start if the job has a
+ * {@code JobDetail} bean, and otherwise puts the trigger into the state {@code ERROR}.
+ * </ul>
  *
  * @since 0.1.0
  * @see LockLease#ensureCurrent()
@@ -116,7 +126,8 @@ public @interface ScheduledLock {
 	 * Whether a scheduled task that calls this job, such as a loop over tenants, may be
 	 * executed again if the store fails at its due time. Keys that this instance has run,
 	 * or has seen claimed or busy, are skipped then, but all other code of the task runs
-	 * again, and can overlap the next execution of that task.
+	 * again, and can overlap the next execution of that task. If the task throws before
+	 * it has run a job, it is repeated again until the grace period is over.
 	 * <p>
 	 * The job's own {@code @Scheduled}, and a task that is a method reference to the job,
 	 * have no other code. They are tried again regardless of this attribute.

@@ -17,7 +17,9 @@ import org.jspecify.annotations.Nullable;
  * Stores the holder of each lock and the queue of its waiters, atomically and with
  * expiry. The engine lets threads wait, and decides when to renew.
  * <p>
- * An application uses a store of its own by declaring it as a bean of this type.
+ * An application uses a store of its own by declaring it as a bean of this type. Its
+ * locks then stop before the {@code @PreDestroy} methods of other beans run, so that the
+ * store can still use those beans.
  * <p>
  * A store must implement four methods: {@link #acquire}, {@link #renew}, {@link #release}
  * and {@link #inspect}. The defaults of the others are for a store without a queue and

@@ -1,6 +1,10 @@
 /**
  * Finds the calls with which a bean bypasses its own proxy, and so its locks. It runs
- * once, at the start, and only warns. It reads the byte code, and so has limits:
+ * once, at the start, and only warns. There is no warning if the caller already holds the
+ * same lock, unless the call loses {@code onceFor}, {@code fenced} or a stricter
+ * {@code onStoreFailure}.
+ * <p>
+ * It reads the byte code, and so has limits:
  * <ul>
  * <li>It gives a false warning if the caller computes or loads the key that it passes. It
  * also gives one if a method that is not private relies on its callers to hold the lock.
