@@ -62,6 +62,16 @@ class FencingTokensTests {
 		assertThat(this.tokens.now()).isBetween(NOW, NOW + 10 * SECOND);
 	}
 
+	@Test
+	void twoOfFiveNodesDoNotTellTheTime() {
+		FencingTokens ofFive = new FencingTokens(this.wallClock, 5);
+		ofFive.read(0, NOW);
+		ofFive.read(1, NOW);
+		assertThat(ofFive.now()).isNull();
+		ofFive.read(2, NOW);
+		assertThat(ofFive.now()).isNotNull();
+	}
+
 	/**
 	 * The monotonic clock stands still while a machine is suspended, so all times
 	 * measured by it are too low.
