@@ -9,6 +9,7 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.ReleaseMode;
 import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.PatientListener;
 import io.distributedlock.testsupport.RedisEndpoint;
 import io.distributedlock.testsupport.RedisServerProcess;
 
@@ -60,8 +61,20 @@ final class RedlockServers implements AutoCloseable {
 	 * machine does not reach.
 	 */
 	static RedlockSettings patient() {
-		return new RedlockSettings("lock:", Duration.ofMinutes(1), Duration.ofMinutes(1), Duration.ofMinutes(2), true,
-				Duration.ofSeconds(60), Duration.ofMillis(500));
+		return patient(true);
+	}
+
+	/**
+	 * Return settings for nodes that lose their data in a restart, with time-outs that a
+	 * busy machine does not reach.
+	 */
+	static RedlockSettings patientAndForgetful() {
+		return patient(false);
+	}
+
+	private static RedlockSettings patient(boolean nodesPersistEveryWrite) {
+		return new RedlockSettings("lock:", Duration.ofMinutes(1), Duration.ofMinutes(1), Duration.ofMinutes(2),
+				nodesPersistEveryWrite, Duration.ofSeconds(60), Duration.ofMillis(500));
 	}
 
 	private static RedlockSettings settings(Duration nodeTimeout) {
@@ -87,7 +100,24 @@ final class RedlockServers implements AutoCloseable {
 	}
 
 	static RedlockLockStore store(List<? extends RedisEndpoint> nodes, RedlockSettings settings) {
-		return new RedlockLockStore(nodes.stream().map((node) -> NodeSettings.of(node.uri())).toList(), settings);
+		return new RedlockLockStore(addresses(nodes), settings);
+	}
+
+	/**
+	 * Connect to all nodes without a store, for a test that drives rounds or heartbeats
+	 * itself.
+	 * @return the quorum, to be stopped by the caller
+	 */
+	static Quorum startQuorum(List<? extends RedisEndpoint> nodes, RedlockSettings settings) {
+		Quorum quorum = new Quorum(addresses(nodes), settings, WallClock.system(), NodeScripts.TURN,
+				"test@host/1:random", new PatientListener());
+		quorum.start();
+		quorum.nodes().forEach((node) -> node.firstAttempt().toCompletableFuture().join());
+		return quorum;
+	}
+
+	private static List<NodeSettings> addresses(List<? extends RedisEndpoint> nodes) {
+		return nodes.stream().map((node) -> NodeSettings.of(node.uri())).toList();
 	}
 
 	/**

@@ -4,10 +4,13 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.regex.Pattern;
 
 import io.distributedlock.testsupport.RedisEndpoint;
 
@@ -16,6 +19,10 @@ import io.distributedlock.testsupport.RedisEndpoint;
  */
 final class RestartHidingProxy implements RedisEndpoint, AutoCloseable {
 
+	private static final Pattern UPTIME = Pattern.compile("(?<=uptime_in_seconds:)\\d+\r\nuptime_in_days:0");
+
+	private static final String DAY = "86400";
+
 	private final ServerSocket listener;
 
 	private final ExecutorService threads = Executors.newCachedThreadPool();
@@ -23,6 +30,8 @@ final class RestartHidingProxy implements RedisEndpoint, AutoCloseable {
 	private final List<Socket> sockets = new CopyOnWriteArrayList<>();
 
 	private volatile int target;
+
+	private volatile boolean longUptime;
 
 	RestartHidingProxy(RedisEndpoint server) throws IOException {
 		this.listener = new ServerSocket(0, 50, InetAddress.getByName(host()));
@@ -40,23 +49,52 @@ final class RestartHidingProxy implements RedisEndpoint, AutoCloseable {
 		this.target = server.port();
 	}
 
-	private Void forward(Socket client) throws IOException {
-		Socket server = connect(client);
+	/**
+	 * Let the server seem to have been up for a day, so that a new node votes at once.
+	 * @return this proxy
+	 */
+	RestartHidingProxy withLongUptime() {
+		this.longUptime = true;
+		return this;
+	}
+
+	private Void forward(Socket client) throws Exception {
+		client.setTcpNoDelay(true);
+		Link link = connect(client);
 		byte[] buffer = new byte[65_536];
 		for (int length = 0; length >= 0; length = client.getInputStream().read(buffer)) {
-			if (server.getPort() != this.target) {
-				server = connect(client);
+			if (link.server().getPort() != this.target) {
+				// The last replies of the old server must come first, as the client
+				// matches replies by their order
+				link.server().shutdownOutput();
+				link.replies().get();
+				link = connect(client);
 			}
-			server.getOutputStream().write(buffer, 0, length);
+			link.server().getOutputStream().write(buffer, 0, length);
 		}
 		return null;
 	}
 
-	private Socket connect(Socket client) throws IOException {
+	private Link connect(Socket client) throws IOException {
 		Socket server = new Socket(host(), this.target);
+		server.setTcpNoDelay(true);
 		this.sockets.add(server);
-		this.threads.submit(() -> server.getInputStream().transferTo(client.getOutputStream()));
-		return server;
+		return new Link(server, this.threads.submit(() -> passReplies(server, client)));
+	}
+
+	private Void passReplies(Socket server, Socket client) throws IOException {
+		byte[] buffer = new byte[65_536];
+		for (int length = 0; length >= 0; length = server.getInputStream().read(buffer)) {
+			String replies = new String(buffer, 0, length, StandardCharsets.ISO_8859_1);
+			if (this.longUptime) {
+				// The digits take the place of the next line, so that the reply keeps its
+				// length
+				replies = UPTIME.matcher(replies)
+					.replaceAll((uptime) -> "0".repeat(uptime.group().length() - DAY.length()) + DAY);
+			}
+			client.getOutputStream().write(replies.getBytes(StandardCharsets.ISO_8859_1));
+		}
+		return null;
 	}
 
 	@Override
@@ -76,6 +114,9 @@ final class RestartHidingProxy implements RedisEndpoint, AutoCloseable {
 			socket.close();
 		}
 		this.threads.shutdown();
+	}
+
+	private record Link(Socket server, Future<?> replies) {
 	}
 
 }
