@@ -75,10 +75,11 @@ final class RedisSideEffects implements BeanDefinitionRegistryPostProcessor, Env
 					+ "Set 'spring.cache.type' to 'redis' if you want that, or else to 'caffeine' or 'simple'");
 		}
 		if (use.leavesSessionStoreOpen()) {
-			logger.warn(("Spring Boot keeps the HTTP sessions in Redis, as the starter for locks brings Lettuce. "
-					+ "Set '%s.repository-type' to 'default' if you want that. To use the other store on the class path, "
-					+ "remove Spring Session's module for Redis. A change of the store logs all users out")
-				.formatted(Boot3.IN_USE ? "spring.session.redis" : "spring.session.data.redis"));
+			logger
+				.warn(("Spring Boot keeps the HTTP sessions in Redis, perhaps only because the starter for locks brings "
+						+ "Lettuce. Set '%s.repository-type' to 'default' if you want that. To use the other store on the "
+						+ "class path, remove Spring Session's module for Redis. A change of the store logs all users out")
+					.formatted(Boot3.IN_USE ? "spring.session.redis" : "spring.session.data.redis"));
 		}
 		if (use.leavesClientOpen() && Stream.of("redisConnectionFactory", "redisConnectionFactoryVirtualThreads")
 			.anyMatch((bean) -> use.bootConfigurationOf(bean).endsWith(".LettuceConnectionConfiguration"))) {
