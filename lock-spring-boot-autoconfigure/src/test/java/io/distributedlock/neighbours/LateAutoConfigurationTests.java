@@ -215,6 +215,14 @@ class LateAutoConfigurationTests {
 	}
 
 	@Test
+	void declaringTheProviderOfTheStarterBesideAFallbackKeepsTheJobsThatNameIt() {
+		beside(Fallbacks.class, ShedLock.class, ChoosyJob.class, OwnProvider.class).run((context) -> {
+			assertThat(context.getBean(ChoosyJob.class).get()).isTrue();
+			assertThat(warnings()).noneMatch((warning) -> warning.contains("LockProvider"));
+		});
+	}
+
+	@Test
 	void laterConditionsSeeTheBeansOfTheStarter() {
 		beside(Dependent.class).run((context) -> {
 			assertThat(context).hasBean("needsProvider").doesNotHaveBean("spareLocks");
@@ -399,7 +407,7 @@ class LateAutoConfigurationTests {
 	static class OwnProvider {
 
 		@Bean
-		LockProvider lockProvider(LockOperations locks) {
+		LockProvider distributedLockProvider(LockOperations locks) {
 			return new DistributedLockProvider(locks);
 		}
 

@@ -1,7 +1,6 @@
 package io.distributedlock.recipes.migration;
 
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -9,7 +8,6 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.test.TestLocks;
 import io.distributedlock.test.TestLocksExtension;
-import net.javacrumbs.shedlock.core.LockConfiguration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -24,22 +22,28 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 @ExtendWith(TestLocksExtension.class)
 class ShedLockTests {
 
+	private final List<String> runs = new ArrayList<>();
+
 	@Test
 	void replacementOfAnExecutorRunsEachNameOnceWithinItsLockAtLeastFor(TestLocks locks) {
-		List<String> runs = new ArrayList<>();
-		for (String name : List.of("refresh:north", "refresh:south", "refresh:north")) {
-			LockConfiguration configuration = new LockConfiguration(Instant.now(), name, Duration.ofHours(2),
-					Duration.ofHours(1));
-			LockSpec spec = LockSpec.of("task", configuration.getName())
-				.withWaitTime(Duration.ZERO)
-				.withMinHold(configuration.getLockAtLeastFor());
-			locks.operations().tryAcquire(spec).ifPresent((lease) -> {
-				try (lease) {
-					runs.add(name);
-				}
-			});
-		}
-		assertThat(runs).containsExactly("refresh:north", "refresh:south");
+		List.of("refresh:north", "refresh:south", "refresh:north").forEach((name) -> execute(locks, name));
+		assertThat(this.runs).containsExactly("refresh:north", "refresh:south");
+	}
+
+	@Test
+	void replacementOfAnExecutorSkipsWhileTheJobOfItsNameRuns(TestLocks locks) {
+		locks.holdElsewhere(LockSpec.of("billing"));
+		execute(locks, "billing");
+		assertThat(this.runs).isEmpty();
+	}
+
+	private void execute(TestLocks locks, String name) {
+		LockSpec spec = LockSpec.of(name).withWaitTime(Duration.ZERO).withMinHold(Duration.ofHours(1));
+		locks.operations().tryAcquire(spec).ifPresent((lease) -> {
+			try (lease) {
+				this.runs.add(name);
+			}
+		});
 	}
 
 	@Test
