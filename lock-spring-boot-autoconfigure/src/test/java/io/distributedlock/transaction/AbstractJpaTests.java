@@ -17,11 +17,14 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.hibernate.SessionFactory;
+import org.hibernate.resource.jdbc.spi.StatementInspector;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
 
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.EntityManagerHolder;
@@ -34,16 +37,22 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.transaction.support.TransactionTemplate;
 
 /**
- * Hibernate on H2 with the entities of {@link Baskets}, started once for all tests.
+ * Hibernate on H2 with the entities of {@link Baskets} and the other fixtures, started
+ * once for all tests. A test that starts another factory is tagged {@code full}.
  */
 @ExtendWith(OutputCaptureExtension.class)
 abstract class AbstractJpaTests {
 
 	static final String WARNING = "protects no data that was read before it";
 
+	private static final ThreadLocal<StatementInspector> INSPECTOR = ThreadLocal.withInitial(() -> (sql) -> sql);
+
 	static final HikariDataSource POOL = pool();
 
-	static final EntityManagerFactory FACTORY = factory("create", Baskets.class.getDeclaredClasses());
+	static final EntityManagerFactory FACTORY = factory("create",
+			Stream.of(Baskets.class, Columns.class, Courses.class, Teams.class)
+				.flatMap((fixture) -> Stream.of(fixture.getDeclaredClasses()))
+				.toArray(Class<?>[]::new));
 
 	final EntityManager entities = SharedEntityManagerCreator.createSharedEntityManager(FACTORY);
 
@@ -58,20 +67,27 @@ abstract class AbstractJpaTests {
 	}
 
 	static EntityManagerFactory factory(String schema, Class<?>... types) {
-		return factory(POOL, schema, types);
-	}
-
-	static EntityManagerFactory factory(DataSource source, String schema, Class<?>... types) {
 		LocalContainerEntityManagerFactoryBean factory = new LocalContainerEntityManagerFactoryBean();
-		factory.setDataSource(source);
+		factory.setDataSource(POOL);
 		factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
 		factory
 			.setManagedTypes(PersistenceManagedTypes.of(Stream.of(types).map(Class::getName).toArray(String[]::new)));
 		factory.setJpaPropertyMap(Map.of("hibernate.hbm2ddl.auto", schema, "hibernate.generate_statistics", true,
 				"hibernate.session.events.log", false, "hibernate.cache.region.factory_class",
-				new LocalSecondLevelCache()));
+				new LocalSecondLevelCache(), "hibernate.session_factory.statement_inspector",
+				(StatementInspector) (sql) -> INSPECTOR.get().inspect(sql)));
 		factory.afterPropertiesSet();
 		return factory.getObject();
+	}
+
+	/**
+	 * Return a factory that Spring takes for another one, with the given data source.
+	 */
+	static EntityManagerFactory aliasOfFactory(DataSource source) {
+		ProxyFactory alias = new ProxyFactory(FACTORY);
+		alias.addAdvice((MethodInterceptor) (call) -> call.getMethod().getName().equals("getDataSource") ? source
+				: call.proceed());
+		return (EntityManagerFactory) alias.getProxy();
 	}
 
 	@BeforeEach
@@ -81,6 +97,7 @@ abstract class AbstractJpaTests {
 
 	@AfterEach
 	void stop() {
+		INSPECTOR.remove();
 		this.locks.stop();
 	}
 
@@ -116,6 +133,13 @@ abstract class AbstractJpaTests {
 
 	static List<String> column(String sql) {
 		return new JdbcTemplate(POOL).queryForList(sql, String.class);
+	}
+
+	/**
+	 * Read or rewrite each further statement of this test before Hibernate sends it.
+	 */
+	static void beforeEachStatement(StatementInspector inspector) {
+		INSPECTOR.set(inspector);
 	}
 
 	static long queriesOf(Runnable action) {

@@ -402,4 +402,17 @@ final class Baskets {
 
 	}
 
+	/**
+	 * Maps the result of a native query. Its test drops the table.
+	 */
+	@Entity(name = "Report")
+	static class Report {
+
+		@Id
+		long id;
+
+		int total;
+
+	}
+
 }

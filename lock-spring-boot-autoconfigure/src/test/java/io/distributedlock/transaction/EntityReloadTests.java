@@ -43,7 +43,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests that locked code that finds entities again sees what the last holder wrote, with
  * all kinds of mappings, and that pending changes are kept.
  */
-@Tag("full")
 @Tag("internals")
 class EntityReloadTests extends AbstractJpaTests {
 
@@ -421,15 +420,25 @@ class EntityReloadTests extends AbstractJpaTests {
 
 	@Test
 	void reloadsAllContextsWithoutATransaction() {
+		assertReloadsBothContexts(aliasOfFactory(POOL));
+	}
+
+	@Test
+	@Tag("full")
+	void reloadsTheContextOfASecondFactory() {
 		try (EntityManagerFactory other = factory("none", Rate.class)) {
-			inView(FACTORY, (first) -> inView(other, (second) -> {
-				Item item = first.find(Item.class, 1L);
-				Rate rate = second.find(Rate.class, 1L);
-				commit("update Rate set cents = 99; update Item set stock = 99");
-				locked("any", () -> List.of(first.find(Item.class, 1L), second.find(Rate.class, 1L)));
-				assertThat(List.of(rate.cents, item.stock)).containsOnly(99);
-			}));
+			assertReloadsBothContexts(other);
 		}
+	}
+
+	private void assertReloadsBothContexts(EntityManagerFactory other) {
+		inView(FACTORY, (first) -> inView(other, (second) -> {
+			Item item = first.find(Item.class, 1L);
+			Rate rate = second.find(Rate.class, 1L);
+			commit("update Rate set cents = 99; update Item set stock = 99");
+			locked("any", () -> List.of(first.find(Item.class, 1L), second.find(Rate.class, 1L)));
+			assertThat(List.of(rate.cents, item.stock)).containsOnly(99);
+		}));
 	}
 
 	@Test

@@ -16,13 +16,10 @@ import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Baskets.Line;
 import io.distributedlock.transaction.Baskets.Rate;
+import io.distributedlock.transaction.Baskets.Report;
 import io.distributedlock.transaction.Baskets.Shelf;
 import io.distributedlock.transaction.Baskets.Size;
-import jakarta.persistence.Entity;
 import jakarta.persistence.EntityGraph;
-import jakarta.persistence.EntityManager;
-import jakarta.persistence.EntityManagerFactory;
-import jakarta.persistence.Id;
 import jakarta.persistence.LockModeType;
 import jakarta.persistence.TypedQuery;
 import org.hibernate.Hibernate;
@@ -34,10 +31,7 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.dao.DataRetrievalFailureException;
 import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
-import org.springframework.orm.jpa.JpaTransactionManager;
-import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.TransactionDefinition;
-import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -46,7 +40,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests which entities a lock refreshes, and when: those that its call names, and those
  * that its code reads again.
  */
-@Tag("full")
 @Tag("internals")
 class LockedReadsTests extends AbstractJpaTests {
 
@@ -350,19 +343,17 @@ class LockedReadsTests extends AbstractJpaTests {
 
 	@Test
 	void namedEntityWithoutATableOrARowStaysAsItIs() {
-		try (EntityManagerFactory factory = factory("none", Report.class, Item.class)) {
-			EntityManager entities = SharedEntityManagerCreator.createSharedEntityManager(factory);
-			new TransactionTemplate(new JpaTransactionManager(factory)).executeWithoutResult((status) -> {
-				Report report = (Report) entities.createNativeQuery("select 1 as id, 30 as total", Report.class)
-					.getSingleResult();
-				Item item = (Item) entities.createNativeQuery("select 7 as id, 'new' as sku, 5 as stock", Item.class)
-					.getSingleResult();
-				this.locks.acquireAll(List.of(LockSpec.of("report", 1), LockSpec.of("item", 7))).close();
-				assertThat(locked("any", () -> entities.find(Report.class, 1L))).isSameAs(report);
-				assertThat(report.total).isEqualTo(30);
-				assertThat(entities.find(Item.class, 7L)).isSameAs(item);
-			});
-		}
+		commit("drop table if exists Report");
+		inTransaction(() -> {
+			Report report = (Report) this.entities.createNativeQuery("select 1 as id, 30 as total", Report.class)
+				.getSingleResult();
+			Item item = (Item) this.entities.createNativeQuery("select 7 as id, 'new' as sku, 5 as stock", Item.class)
+				.getSingleResult();
+			this.locks.acquireAll(List.of(LockSpec.of("report", 1), LockSpec.of("item", 7))).close();
+			assertThat(locked("any", () -> this.entities.find(Report.class, 1L))).isSameAs(report);
+			assertThat(report.total).isEqualTo(30);
+			assertThat(this.entities.find(Item.class, 7L)).isSameAs(item);
+		});
 	}
 
 	@Test
@@ -377,16 +368,14 @@ class LockedReadsTests extends AbstractJpaTests {
 		};
 		router.setTargetDataSources(Map.of("only", POOL));
 		router.afterPropertiesSet();
-		try (EntityManagerFactory factory = factory(router, "none", Item.class)) {
-			inView(factory, (view) -> {
-				Item item = view.find(Item.class, 1L);
-				view.unwrap(SessionImplementor.class).getJdbcCoordinator().getLogicalConnection().manualDisconnect();
-				commit("update Item set stock = 50");
-				this.locks.acquire(LockSpec.of("item", 1)).release();
-				assertThat(item.stock).isEqualTo(100);
-				assertThat(POOL.getHikariPoolMXBean().getActiveConnections()).isZero();
-			});
-		}
+		inView(aliasOfFactory(router), (view) -> {
+			Item item = view.find(Item.class, 1L);
+			view.unwrap(SessionImplementor.class).getJdbcCoordinator().getLogicalConnection().manualDisconnect();
+			commit("update Item set stock = 50");
+			this.locks.acquire(LockSpec.of("item", 1)).release();
+			assertThat(item.stock).isEqualTo(100);
+			assertThat(POOL.getHikariPoolMXBean().getActiveConnections()).isZero();
+		});
 	}
 
 	@Test
@@ -405,6 +394,7 @@ class LockedReadsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	@Tag("full")
 	void loopOfLocksTakesOneQueryForEach(CapturedOutput output) {
 		commit("insert into Item (id, stock) select x, 100 from system_range(2, 200)");
 		inTransaction(() -> {
@@ -419,6 +409,7 @@ class LockedReadsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	@Tag("full")
 	void warnsOnceOfManyLocksInALargeContext(CapturedOutput output) {
 		commit("insert into Item (id, stock) select x, 100 from system_range(2, 1000)");
 		IntConsumer job = (size) -> inTransaction(() -> this.entities.createQuery("from Item", Item.class)
@@ -461,16 +452,6 @@ class LockedReadsTests extends AbstractJpaTests {
 			assertThat(this.locks.acquireAllAsync(specs).join().isHeld()).isTrue();
 			assertThat(this.entities.find(Item.class, 1L)).isSameAs(item);
 		});
-	}
-
-	@Entity(name = "Report")
-	static class Report {
-
-		@Id
-		long id;
-
-		int total;
-
 	}
 
 }

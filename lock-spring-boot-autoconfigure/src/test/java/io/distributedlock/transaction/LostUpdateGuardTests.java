@@ -1,8 +1,6 @@
 package io.distributedlock.transaction;
 
 import java.math.BigDecimal;
-import java.sql.Connection;
-import java.sql.SQLException;
 import java.sql.Timestamp;
 import java.time.Instant;
 import java.time.LocalDateTime;
@@ -11,26 +9,19 @@ import java.time.ZoneOffset;
 import java.util.List;
 import java.util.function.Consumer;
 
-import javax.sql.DataSource;
-
 import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Diary;
 import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Baskets.Line;
-import io.distributedlock.transaction.Baskets.Receipt;
 import io.distributedlock.transaction.Baskets.Safe;
 import io.distributedlock.transaction.Baskets.Shop;
 import io.distributedlock.transaction.Baskets.Stall;
-import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.OptimisticLockException;
-import org.aopalliance.intercept.MethodInterceptor;
 import org.hibernate.Hibernate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.dao.OptimisticLockingFailureException;
-import org.springframework.jdbc.datasource.DelegatingDataSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -39,7 +30,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests that locked code fails if its change to an entity from before the lock would undo
  * that of another writer, and only then.
  */
-@Tag("full")
 @Tag("internals")
 class LostUpdateGuardTests extends AbstractJpaTests {
 
@@ -149,48 +139,20 @@ class LostUpdateGuardTests extends AbstractJpaTests {
 	@Test
 	void seesPastASnapshotThatTheOtherSideOfAOneToOneJoins() {
 		commit("insert into Receipt (id, basket_id) values (1, 1); create table Snapshot as select * from Basket");
-		try (EntityManagerFactory factory = factory(plainReadsFromSnapshot(), "none", Basket.class, Line.class,
-				Receipt.class)) {
-			inView(factory, (view) -> {
-				view.getTransaction().begin();
-				Basket basket = view.find(Basket.class, 1L);
+		// In MariaDB, only a locking read sees past the snapshot. H2 has no such mode.
+		beforeEachStatement((sql) -> (sql.startsWith("select") && !sql.contains("for update"))
+				? sql.replace(" Basket ", " Snapshot ") : sql);
+		try {
+			assertThatExceptionOfType(OptimisticLockException.class).isThrownBy(() -> inTransaction(() -> {
+				Basket basket = this.entities.find(Basket.class, 1L);
 				commit("update Basket set total = 50");
 				inLock(() -> basket.total--);
-				try {
-					assertThatExceptionOfType(OptimisticLockException.class).isThrownBy(view::flush)
-						.withMessageContaining("would undo");
-				}
-				finally {
-					view.getTransaction().rollback();
-				}
-			});
+				this.entities.flush();
+			})).withMessageContaining("would undo");
 		}
 		finally {
 			commit("drop table Snapshot");
 		}
-	}
-
-	/**
-	 * In MariaDB, only a locking read sees past the snapshot. H2 has no such mode.
-	 */
-	private static DataSource plainReadsFromSnapshot() {
-		return new DelegatingDataSource(POOL) {
-
-			@Override
-			public Connection getConnection() throws SQLException {
-				ProxyFactory proxy = new ProxyFactory(Connection.class, (MethodInterceptor) (call) -> {
-					if (call.getMethod().getName().equals("prepareStatement")
-							&& call.getArguments()[0] instanceof String sql && sql.startsWith("select")
-							&& !sql.contains("for update")) {
-						call.getArguments()[0] = sql.replace(" Basket ", " Snapshot ");
-					}
-					return call.proceed();
-				});
-				proxy.setTarget(super.getConnection());
-				return (Connection) proxy.getProxy();
-			}
-
-		};
 	}
 
 	@Test

@@ -1,37 +1,19 @@
 package io.distributedlock.transaction;
 
-import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-import jakarta.persistence.CascadeType;
-import jakarta.persistence.ElementCollection;
-import jakarta.persistence.Entity;
-import jakarta.persistence.EntityManager;
-import jakarta.persistence.EntityManagerFactory;
-import jakarta.persistence.GeneratedValue;
-import jakarta.persistence.Id;
-import jakarta.persistence.JoinColumn;
-import jakarta.persistence.ManyToMany;
-import jakarta.persistence.ManyToOne;
-import jakarta.persistence.OneToMany;
-import jakarta.persistence.OrderColumn;
-import jakarta.persistence.Version;
-import org.junit.jupiter.api.AfterAll;
+import io.distributedlock.transaction.Courses.Course;
+import io.distributedlock.transaction.Courses.Note;
+import io.distributedlock.transaction.Courses.Room;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.dao.OptimisticLockingFailureException;
-import org.springframework.orm.jpa.JpaTransactionManager;
-import org.springframework.orm.jpa.SharedEntityManagerCreator;
-import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -40,25 +22,12 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * Tests for an entity that passes between a caller and locked code with changes that are
  * not flushed yet.
  */
-@Tag("full")
 class SeveralLockedCallsTests extends AbstractJpaTests {
-
-	private static final EntityManagerFactory COURSES = factory("create", Course.class, Seat.class, Note.class,
-			Room.class, Desk.class);
 
 	private static final String ADD_SEAT = "insert into Seat (id, course_id) values (2, 1)";
 
 	private static final String ADD_DESK = "insert into Desk (id, room_id) values (2, 1); "
 			+ "update Room set version = 1, visits = 10";
-
-	private final EntityManager courses = SharedEntityManagerCreator.createSharedEntityManager(COURSES);
-
-	private final TransactionTemplate courseTransaction = new TransactionTemplate(new JpaTransactionManager(COURSES));
-
-	@AfterAll
-	static void close() {
-		COURSES.close();
-	}
 
 	@BeforeEach
 	void fillCourses() {
@@ -75,7 +44,7 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 	@ValueSource(strings = { "any", "another" })
 	void nextCallGetsCurrentCollectionsThoughTheFirstHasChangedAnAttribute(String key) {
 		for (Supplier<Course> read : List.<Supplier<Course>>of(this::course,
-				() -> this.courses.createQuery("from Course", Course.class).getSingleResult())) {
+				() -> this.entities.createQuery("from Course", Course.class).getSingleResult())) {
 			fillCourses();
 			after(ADD_SEAT, () -> {
 				inLock(() -> course().requests++);
@@ -110,10 +79,10 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 	void entityStaysCurrentHoweverTheLockedCodeHasChangedIt() {
 		for (Consumer<Course> code : List.<Consumer<Course>>of((early) -> {
 			course().requests++;
-			this.courses.flush();
+			this.entities.flush();
 		}, (early) -> {
 			early.requests++;
-			this.courses.flush();
+			this.entities.flush();
 			course();
 		}, (early) -> {
 			course();
@@ -213,10 +182,10 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 				inLock(step);
 				step.run();
 			});
-			inView(COURSES, (view) -> {
+			inView(FACTORY, (view) -> {
 				Course course = course();
-				inLock(() -> inCourseTransaction(step));
-				inLock(() -> inCourseTransaction(() -> add.accept(course)));
+				inLock(() -> inTransaction(step));
+				inLock(() -> inTransaction(() -> add.accept(course)));
 			});
 			assertThat(column("select id from Note")).hasSize(6);
 		}
@@ -226,13 +195,13 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 	void idThatAChildGetsLaterIsNoChangeOfTheCaller() {
 		after(ADD_DESK, () -> {
 			inLock(() -> room().notes.addAll(List.of(new Note(), new Note())));
-			this.courses.persist(room());
+			this.entities.persist(room());
 		});
 		assertThat(column("select id from Note")).hasSize(2);
 	}
 
 	private void after(String write, Runnable caller) {
-		inCourseTransaction(() -> {
+		inTransaction(() -> {
 			assertThat(course().seats).hasSize(1);
 			assertThat(course().days).isEmpty();
 			assertThat(room().desks).hasSize(1);
@@ -241,94 +210,12 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 		});
 	}
 
-	private void inCourseTransaction(Runnable action) {
-		this.courseTransaction.executeWithoutResult((status) -> action.run());
-	}
-
 	private Course course() {
-		return this.courses.find(Course.class, 1L);
+		return this.entities.find(Course.class, 1L);
 	}
 
 	private Room room() {
-		return this.courses.find(Room.class, 1L);
-	}
-
-	@Entity(name = "Course")
-	static class Course {
-
-		@Id
-		long id;
-
-		int requests;
-
-		@OneToMany(mappedBy = "course")
-		List<Seat> seats = new ArrayList<>();
-
-		/**
-		 * Only a reload of the row can replace an array.
-		 */
-		@ElementCollection
-		@OrderColumn
-		String[] days = {};
-
-		@OneToMany(cascade = CascadeType.ALL)
-		@JoinColumn(name = "course")
-		List<Note> notes = new ArrayList<>();
-
-		@ManyToMany(cascade = CascadeType.PERSIST)
-		Set<Note> shared = new HashSet<>();
-
-	}
-
-	@Entity(name = "Seat")
-	static class Seat {
-
-		@Id
-		long id;
-
-		@ManyToOne
-		Course course;
-
-	}
-
-	@Entity(name = "Note")
-	static class Note {
-
-		@Id
-		@GeneratedValue
-		Long id;
-
-	}
-
-	@Entity(name = "Room")
-	static class Room {
-
-		@Id
-		long id;
-
-		@Version
-		int version;
-
-		int visits;
-
-		@OneToMany(mappedBy = "room", cascade = CascadeType.ALL, orphanRemoval = true)
-		List<Desk> desks = new ArrayList<>();
-
-		@OneToMany(cascade = CascadeType.ALL)
-		@JoinColumn(name = "room")
-		Set<Note> notes = new HashSet<>();
-
-	}
-
-	@Entity(name = "Desk")
-	static class Desk {
-
-		@Id
-		long id;
-
-		@ManyToOne
-		Room room;
-
+		return this.entities.find(Room.class, 1L);
 	}
 
 }

@@ -8,7 +8,9 @@ import java.util.stream.Stream;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockLease;
+import io.distributedlock.autoconfigure.ConfiguredTransactions;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.transaction.Baskets.Account;
 import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Item;
@@ -16,12 +18,15 @@ import io.distributedlock.transaction.Baskets.Rate;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.hibernate.Session;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.TransactionDefinition;
 
@@ -33,8 +38,19 @@ import static org.mockito.Mockito.mock;
 /**
  * Tests the reports of entities that a lock cannot reload, and their properties.
  */
-@Tag("full")
 class StaleReadReportsTests extends AbstractJpaTests {
+
+	private static ConfigurableApplicationContext application;
+
+	@BeforeAll
+	static void startOnce() {
+		application = start();
+	}
+
+	@AfterAll
+	static void close() {
+		application.close();
+	}
 
 	@Test
 	void reportsEachMethodAndEntityTypeOnce(CapturedOutput output) {
@@ -182,22 +198,39 @@ class StaleReadReportsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	@Tag("full")
 	void methodCanStillHaveAContextOfItsOwn() {
-		run((shop) -> inView(FACTORY, (view) -> {
-			Item item = this.entities.find(Item.class, 1L);
-			assertThat(shop.read(() -> this.entities.find(Item.class, 1L))).isNotSameAs(item);
-			assertThat(this.entities.find(Item.class, 1L)).isSameAs(item);
-		}), "own-persistence-context=true");
+		try (ConfigurableApplicationContext context = start("own-persistence-context=true")) {
+			Shop shop = context.getBean(Shop.class);
+			inView(FACTORY, (view) -> {
+				Item item = this.entities.find(Item.class, 1L);
+				assertThat(shop.read(() -> this.entities.find(Item.class, 1L))).isNotSameAs(item);
+				assertThat(this.entities.find(Item.class, 1L)).isSameAs(item);
+			});
+		}
 	}
 
+	/**
+	 * Run a scenario with new hooks, which have the given properties and have not
+	 * reported anything yet.
+	 */
 	private void run(Consumer<Shop> scenario, String... properties) {
-		new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DistributedLockAutoConfiguration.class))
-			.withPropertyValues("distributed-lock.store=memory")
-			.withPropertyValues(
-					Stream.of(properties).map("distributed-lock.transaction."::concat).toArray(String[]::new))
-			.withInitializer((context) -> context.getBeanFactory().registerSingleton("entityManagerFactory", FACTORY))
-			.withBean(Shop.class)
-			.run((context) -> scenario.accept(context.getBean(Shop.class)));
+		application.getBean(LockTemplate.class)
+			.setTransactionHooks(ConfiguredTransactions.create(application, prefixed(properties)));
+		scenario.accept(application.getBean(Shop.class));
+	}
+
+	private static ConfigurableApplicationContext start(String... properties) {
+		AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
+		prefixed(properties).and("distributed-lock.store=memory").applyTo(context);
+		context.getBeanFactory().registerSingleton("entityManagerFactory", FACTORY);
+		context.register(Shop.class, DistributedLockAutoConfiguration.class);
+		context.refresh();
+		return context;
+	}
+
+	private static TestPropertyValues prefixed(String... properties) {
+		return TestPropertyValues.of(Stream.of(properties).map("distributed-lock.transaction."::concat));
 	}
 
 	static class Shop {

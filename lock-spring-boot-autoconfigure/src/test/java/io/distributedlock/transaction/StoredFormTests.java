@@ -2,23 +2,13 @@ package io.distributedlock.transaction;
 
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Date;
-import java.util.List;
 
-import jakarta.persistence.Column;
-import jakarta.persistence.ElementCollection;
-import jakarta.persistence.Entity;
+import io.distributedlock.transaction.Columns.Call;
 import jakarta.persistence.EntityManager;
-import jakarta.persistence.EntityManagerFactory;
-import jakarta.persistence.Id;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.dao.OptimisticLockingFailureException;
-import org.springframework.orm.jpa.JpaTransactionManager;
-import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -26,30 +16,20 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests that what a column does to a time is told from what another writer does.
  */
-@Tag("full")
 class StoredFormTests extends AbstractJpaTests {
-
-	private static final EntityManagerFactory CALLS = factory("create", Call.class);
 
 	private static final Instant EXACT = Instant.parse("2026-12-31T10:30:00.123456789Z");
 
-	private final TransactionTemplate writes = new TransactionTemplate(new JpaTransactionManager(CALLS));
-
-	@AfterAll
-	static void close() {
-		CALLS.close();
-	}
-
 	@Test
 	void ownTimesAreNeitherReplacedNorTakenForAChange() {
-		inView(CALLS, (view) -> {
+		inView(FACTORY, (view) -> {
 			Call call = new Call();
 			call.id = 1;
 			call.billed = Date.from(EXACT);
 			call.rings = new Instant[] { EXACT };
 			call.answered = EXACT;
 			save(view, call);
-			inLock(() -> this.writes.executeWithoutResult((status) -> call.cents++));
+			inLock(() -> inTransaction(() -> call.cents++));
 			inLock(() -> view.find(Call.class, 1L));
 			assertThat(call.billed).isEqualTo(Date.from(EXACT));
 			assertThat(call.rings).containsExactly(EXACT);
@@ -59,7 +39,7 @@ class StoredFormTests extends AbstractJpaTests {
 
 	@Test
 	void reloadSeesThatAnotherWriterHasDroppedAFraction() {
-		inView(CALLS, (view) -> {
+		inView(FACTORY, (view) -> {
 			Call call = new Call();
 			call.id = 2;
 			call.credit = Duration.ofMillis(1400);
@@ -77,44 +57,19 @@ class StoredFormTests extends AbstractJpaTests {
 
 	@Test
 	void guardSeesThatAnotherWriterHasShortenedADuration() {
-		inView(CALLS, (view) -> {
+		inView(FACTORY, (view) -> {
 			Call call = new Call();
 			call.id = 3;
 			call.credit = Duration.ofMillis(1400);
 			save(view, call);
 			commit("update PhoneCall set credit = 1e9 where id = 3");
 			assertThatExceptionOfType(OptimisticLockingFailureException.class)
-				.isThrownBy(() -> inLock(() -> this.writes.executeWithoutResult((status) -> call.cents++)));
+				.isThrownBy(() -> inLock(() -> inTransaction(() -> call.cents++)));
 		});
 	}
 
 	private void save(EntityManager view, Call call) {
-		this.writes.executeWithoutResult((status) -> view.persist(call));
-	}
-
-	@Entity(name = "PhoneCall")
-	static class Call {
-
-		@Id
-		long id;
-
-		int cents;
-
-		@Column(columnDefinition = "date")
-		Date billed;
-
-		@Column(columnDefinition = "timestamp(0) with time zone")
-		Instant answered;
-
-		Instant ended;
-
-		Instant[] rings;
-
-		Duration credit;
-
-		@ElementCollection
-		List<Duration> pauses = new ArrayList<>();
-
+		inTransaction(() -> view.persist(call));
 	}
 
 }

@@ -20,7 +20,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 /**
  * Tests that a lock advances a version only for code that has read the entity again.
  */
-@Tag("full")
 @Tag("internals")
 class VersionedEntitiesTests extends AbstractJpaTests {
 
