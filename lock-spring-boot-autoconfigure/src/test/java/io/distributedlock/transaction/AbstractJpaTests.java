@@ -18,6 +18,7 @@ import io.distributedlock.memory.MemoryLockStore;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.assertj.core.api.ThrowableAssertAlternative;
 import org.hibernate.SessionFactory;
 import org.hibernate.resource.jdbc.spi.StatementInspector;
 import org.junit.jupiter.api.AfterEach;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
@@ -35,6 +37,8 @@ import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
+
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
  * Hibernate on H2 with the entities of {@link Baskets} and the other fixtures, started
@@ -105,7 +109,7 @@ abstract class AbstractJpaTests {
 	void fillTables() {
 		for (String table : List.of("Line", "Receipt", "Basket_phones", "Basket", "Item", "Booking", "Account_limits",
 				"Account_codes", "Account", "Rate", "Price", "Legacy", "Place_boxes", "Shelf", "Place", "Shop_Label",
-				"Shop", "Label", "Diary_entries", "Diary_words", "Diary")) {
+				"Shop", "Label", "Diary_entries", "Diary_words", "Diary", "Vehicle", "DeliveryVan", "PhoneCall_pauses", "PhoneCall")) {
 			commit("delete from " + table);
 		}
 		commit("""
@@ -164,6 +168,13 @@ abstract class AbstractJpaTests {
 
 	void inTransaction(Runnable action) {
 		this.transaction.executeWithoutResult((status) -> action.run());
+	}
+
+	/**
+	 * Expect the transaction of a caller to fail with a conflict.
+	 */
+	ThrowableAssertAlternative<OptimisticLockingFailureException> assertConflictIn(Runnable caller) {
+		return assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(caller));
 	}
 
 	static void inView(EntityManagerFactory factory, Consumer<EntityManager> action) {

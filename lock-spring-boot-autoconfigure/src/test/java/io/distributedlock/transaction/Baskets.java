@@ -369,6 +369,22 @@ final class Baskets {
 
 	}
 
+	@Entity(name = "Vehicle")
+	@Inheritance(strategy = InheritanceType.TABLE_PER_CLASS)
+	static class Vehicle {
+
+		@Id
+		String plate;
+
+		int miles;
+
+	}
+
+	@Entity(name = "DeliveryVan")
+	static class Van extends Vehicle {
+
+	}
+
 	@Entity(name = "Rate")
 	@Immutable
 	static class Rate {

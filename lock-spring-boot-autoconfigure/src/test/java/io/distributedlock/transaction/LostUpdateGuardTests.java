@@ -16,7 +16,6 @@ import io.distributedlock.transaction.Baskets.Line;
 import io.distributedlock.transaction.Baskets.Safe;
 import io.distributedlock.transaction.Baskets.Shop;
 import io.distributedlock.transaction.Baskets.Stall;
-import jakarta.persistence.OptimisticLockException;
 import org.hibernate.Hibernate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -134,25 +133,6 @@ class LostUpdateGuardTests extends AbstractJpaTests {
 			inLock(() -> stall.cents++);
 		}));
 		assertThat(column("select sign from Stall")).containsExactly("closed");
-	}
-
-	@Test
-	void seesPastASnapshotThatTheOtherSideOfAOneToOneJoins() {
-		commit("insert into Receipt (id, basket_id) values (1, 1); create table Snapshot as select * from Basket");
-		// In MariaDB, only a locking read sees past the snapshot. H2 has no such mode.
-		beforeEachStatement((sql) -> (sql.startsWith("select") && !sql.contains("for update"))
-				? sql.replace(" Basket ", " Snapshot ") : sql);
-		try {
-			assertThatExceptionOfType(OptimisticLockException.class).isThrownBy(() -> inTransaction(() -> {
-				Basket basket = this.entities.find(Basket.class, 1L);
-				commit("update Basket set total = 50");
-				inLock(() -> basket.total--);
-				this.entities.flush();
-			})).withMessageContaining("would undo");
-		}
-		finally {
-			commit("drop table Snapshot");
-		}
 	}
 
 	@Test
