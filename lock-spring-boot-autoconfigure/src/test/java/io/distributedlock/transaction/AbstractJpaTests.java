@@ -20,6 +20,7 @@ import jakarta.persistence.EntityManagerFactory;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.assertj.core.api.ThrowableAssertAlternative;
 import org.hibernate.SessionFactory;
+import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.resource.jdbc.spi.StatementInspector;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -29,6 +30,7 @@ import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
@@ -94,6 +96,24 @@ abstract class AbstractJpaTests {
 		return (EntityManagerFactory) alias.getProxy();
 	}
 
+	static EntityManagerFactory aliasWithRouter() {
+		AbstractRoutingDataSource router = new AbstractRoutingDataSource() {
+
+			@Override
+			protected Object determineCurrentLookupKey() {
+				return "only";
+			}
+
+		};
+		router.setTargetDataSources(Map.of("only", POOL));
+		router.afterPropertiesSet();
+		return aliasOfFactory(router);
+	}
+
+	static void disconnect(EntityManager view) {
+		view.unwrap(SessionImplementor.class).getJdbcCoordinator().getLogicalConnection().manualDisconnect();
+	}
+
 	@BeforeEach
 	void connect() {
 		this.locks.setTransactionHooks(PlainTransactions.warningOfStaleReads());
@@ -109,7 +129,8 @@ abstract class AbstractJpaTests {
 	void fillTables() {
 		for (String table : List.of("Line", "Receipt", "Basket_phones", "Basket", "Item", "Booking", "Account_limits",
 				"Account_codes", "Account", "Rate", "Price", "Legacy", "Place_boxes", "Shelf", "Place", "Shop_Label",
-				"Shop", "Label", "Diary_entries", "Diary_words", "Diary", "Vehicle", "DeliveryVan", "PhoneCall_pauses", "PhoneCall")) {
+				"Shop", "Label", "Diary_entries", "Diary_words", "Diary_chapters", "Diary", "Vehicle", "DeliveryVan",
+				"PhoneCall_pauses", "PhoneCall", "Sample")) {
 			commit("delete from " + table);
 		}
 		commit("""
@@ -174,7 +195,8 @@ abstract class AbstractJpaTests {
 	 * Expect the transaction of a caller to fail with a conflict.
 	 */
 	ThrowableAssertAlternative<OptimisticLockingFailureException> assertConflictIn(Runnable caller) {
-		return assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(caller));
+		return assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> inTransaction(caller));
 	}
 
 	static void inView(EntityManagerFactory factory, Consumer<EntityManager> action) {

@@ -337,6 +337,13 @@ final class Baskets {
 		@ElementCollection
 		Map<String, Integer> words = new HashMap<>();
 
+		@ElementCollection
+		@OrderColumn
+		List<String> chapters = new ArrayList<>();
+
+		@Column(updatable = false)
+		String author;
+
 	}
 
 	@Entity(name = "Safe")

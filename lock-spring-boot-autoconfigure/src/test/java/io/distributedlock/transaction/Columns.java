@@ -1,10 +1,13 @@
 package io.distributedlock.transaction;
 
+import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDateTime;
 import java.util.ArrayList;
 import java.util.Date;
 import java.util.List;
+import java.util.UUID;
 
 import jakarta.persistence.Column;
 import jakarta.persistence.ElementCollection;
@@ -38,6 +41,41 @@ final class Columns {
 
 		@ElementCollection
 		List<Duration> pauses = new ArrayList<>();
+
+	}
+
+	@Entity(name = "Sample")
+	static class Sample {
+
+		@Id
+		UUID id = UUID.randomUUID();
+
+		int uses;
+
+		String name = "ab";
+
+		String remark;
+
+		@Column(columnDefinition = "char(5)")
+		String code = "ab";
+
+		double ratio = 10.4;
+
+		@Column(columnDefinition = "integer")
+		double count = 10.4;
+
+		@Column(columnDefinition = "real")
+		double weight = 1.23456789;
+
+		@Column(precision = 10, scale = 2)
+		BigDecimal price = new BigDecimal("10.40");
+
+		LocalDateTime taken = LocalDateTime.parse("2026-12-31T10:30:00.4");
+
+		@Column(columnDefinition = "date")
+		LocalDateTime sent = this.taken;
+
+		LocalDateTime[] checks = { this.taken, this.taken.plusHours(1) };
 
 	}
 

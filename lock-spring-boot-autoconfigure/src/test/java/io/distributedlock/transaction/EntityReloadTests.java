@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import io.distributedlock.transaction.Baskets.Account;
 import io.distributedlock.transaction.Baskets.Address;
 import io.distributedlock.transaction.Baskets.Basket;
+import io.distributedlock.transaction.Baskets.Diary;
 import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Baskets.Label;
 import io.distributedlock.transaction.Baskets.Legacy;
@@ -128,6 +129,17 @@ class EntityReloadTests extends AbstractJpaTests {
 			assertThat(queriesOf(this.entities::flush)).isZero();
 		});
 		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void reloadsAListWhoseOrderAloneHasChanged() {
+		commit("insert into Booking (id, cents, account, bookings_order) values (1, 1, 900, 0), (2, 1, 900, 1)");
+		inTransaction(() -> {
+			Account account = this.entities.find(Account.class, 900L);
+			Hibernate.initialize(account.bookings);
+			lockAfter("update Booking set bookings_order = 1 - bookings_order");
+			assertThat(account.bookings).extracting((booking) -> booking.id).containsExactly(2L, 1L);
+		});
 	}
 
 	@Test
@@ -292,7 +304,8 @@ class EntityReloadTests extends AbstractJpaTests {
 	void hidesNoConflictFromAVersionCheckThatIsDue() {
 		List<Consumer<Account>> checks = List.of((account) -> account.balance--,
 				(account) -> account.limits.put("day", 5),
-				(account) -> this.entities.lock(account, LockModeType.OPTIMISTIC));
+				(account) -> this.entities.lock(account, LockModeType.OPTIMISTIC),
+				(account) -> this.entities.lock(account, LockModeType.OPTIMISTIC_FORCE_INCREMENT));
 		for (Consumer<Account> check : checks) {
 			assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(() -> inTransaction(() -> {
 				check.accept(this.entities.find(Account.class, 900L));
@@ -363,6 +376,25 @@ class EntityReloadTests extends AbstractJpaTests {
 			assertThat(queriesOf(this.entities::flush)).isZero();
 		});
 		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void deletedRowCanBeCreatedAgainWithItsCollections() {
+		for (Runnable flush : List.<Runnable>of(this.entities::flush,
+				() -> this.entities.createQuery("from Diary", Diary.class).getResultList())) {
+			commit("merge into Diary (id, pages) values (1, 0)");
+			inTransaction(() -> {
+				Hibernate.initialize(this.entities.find(Diary.class, 1L).words);
+				lockAfter("delete from Diary_words; delete from Diary");
+				flush.run();
+				Diary diary = new Diary();
+				diary.id = 1;
+				diary.words.put("new", 1);
+				this.entities.merge(diary);
+				flush.run();
+			});
+			assertThat(column("select words_key from Diary_words")).containsExactly("new");
+		}
 	}
 
 	@Test

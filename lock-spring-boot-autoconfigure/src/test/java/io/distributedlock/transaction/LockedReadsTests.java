@@ -2,7 +2,6 @@ package io.distributedlock.transaction;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -23,14 +22,12 @@ import jakarta.persistence.EntityGraph;
 import jakarta.persistence.LockModeType;
 import jakarta.persistence.TypedQuery;
 import org.hibernate.Hibernate;
-import org.hibernate.engine.spi.SessionImplementor;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.dao.DataRetrievalFailureException;
 import org.springframework.dao.OptimisticLockingFailureException;
-import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.transaction.TransactionDefinition;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -119,6 +116,20 @@ class LockedReadsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void lockingQueryLeavesOtherEntitiesAsTheyAre() {
+		inTransaction(() -> {
+			Account account = this.entities.find(Account.class, 900L);
+			LockModeType mode = this.entities.getLockMode(account);
+			commit("update Account set balance = 50, version = 1");
+			inLock(() -> {
+				baskets("from Basket").setLockMode(LockModeType.PESSIMISTIC_WRITE).getResultList();
+				assertThat(account.balance).isEqualTo(100);
+			});
+			assertThat(this.entities.getLockMode(account)).isEqualTo(mode);
+		});
+	}
+
+	@Test
 	void queryRefreshesSubclassesWithCompositeIds() {
 		commit("""
 				insert into Place (aisle, slot) values (1, 1), (1, 2);
@@ -170,6 +181,37 @@ class LockedReadsTests extends AbstractJpaTests {
 			Basket basket = baskets(FIRST_LINE_ONLY).getSingleResult();
 			inLock(() -> this.entities.find(Basket.class, 1L).total--);
 			assertThat(basket.lines).hasSize(2);
+		});
+	}
+
+	@Test
+	void filteredCollectionStaysWholeIfTheLockedCodeHasReturnedIt() {
+		inTransaction(() -> {
+			Basket basket = baskets(FIRST_LINE_ONLY).getSingleResult();
+			assertThat(locked("any", () -> this.entities.find(Basket.class, 1L).lines)).isSameAs(basket.lines)
+				.hasSize(2);
+		});
+	}
+
+	@Test
+	void filteredCollectionStaysWholeIfTheLockedCodeHasChangedIt() {
+		inTransaction(() -> {
+			Basket basket = baskets(FIRST_LINE_ONLY).getSingleResult();
+			inLock(() -> {
+				this.entities.find(Basket.class, 1L).lines.removeIf((line) -> line.id == 1);
+				this.entities.flush();
+			});
+			assertThat(basket.lines).extracting((line) -> line.id).containsExactly(2L);
+		});
+	}
+
+	@Test
+	void queryLeavesACollectionCurrentIfAnotherWriterHasRemovedAnElement() {
+		inTransaction(() -> {
+			Basket basket = baskets("from Basket b join fetch b.lines").getSingleResult();
+			commit("delete from Line where id = 2");
+			inLock(() -> baskets("from Basket b join fetch b.lines").getSingleResult());
+			assertThat(basket.lines).hasSize(1);
 		});
 	}
 
@@ -358,19 +400,9 @@ class LockedReadsTests extends AbstractJpaTests {
 
 	@Test
 	void namingAnEntityChoosesNoConnectionOfARouter() {
-		AbstractRoutingDataSource router = new AbstractRoutingDataSource() {
-
-			@Override
-			protected Object determineCurrentLookupKey() {
-				return "only";
-			}
-
-		};
-		router.setTargetDataSources(Map.of("only", POOL));
-		router.afterPropertiesSet();
-		inView(aliasOfFactory(router), (view) -> {
+		inView(aliasWithRouter(), (view) -> {
 			Item item = view.find(Item.class, 1L);
-			view.unwrap(SessionImplementor.class).getJdbcCoordinator().getLogicalConnection().manualDisconnect();
+			disconnect(view);
 			commit("update Item set stock = 50");
 			this.locks.acquire(LockSpec.of("item", 1)).release();
 			assertThat(item.stock).isEqualTo(100);

@@ -13,6 +13,7 @@ import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Diary;
 import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Baskets.Line;
+import io.distributedlock.transaction.Baskets.Rate;
 import io.distributedlock.transaction.Baskets.Safe;
 import io.distributedlock.transaction.Baskets.Shop;
 import io.distributedlock.transaction.Baskets.Stall;
@@ -24,6 +25,7 @@ import org.springframework.dao.OptimisticLockingFailureException;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatRuntimeException;
 
 /**
  * Tests that locked code fails if its change to an entity from before the lock would undo
@@ -68,6 +70,96 @@ class LostUpdateGuardTests extends AbstractJpaTests {
 			})).withMessageContaining("would undo");
 		}
 		assertThat(column("select stock from Item")).containsExactly("104");
+	}
+
+	@Test
+	void failsForEachKindOfAttribute() {
+		commit("insert into Shop (id, sales, sign) values (1, 0, 'open')");
+		assertNotices(Item.class, "Item set stock = stock + 1", (item) -> item.sku = null);
+		assertNotices(Basket.class, "Basket set city = 'Bern'", (basket) -> basket.address.city = "Rome");
+		assertNotices(Line.class, "Line set amount = 7",
+				(line) -> line.basket = this.entities.getReference(Basket.class, 2L));
+		assertNotices(Line.class, "Line set basket_id = null", (line) -> line.amount++);
+		assertNotices(Shop.class, "Shop set sales = 7", (shop) -> shop.sign.text = "closed");
+	}
+
+	private <T> void assertNotices(Class<T> type, String update, Consumer<T> change) {
+		assertConflictIn(() -> {
+			T entity = this.entities.find(type, 1L);
+			commit("update " + update);
+			inLock(() -> change.accept(entity));
+		}).withMessageContaining("would undo");
+	}
+
+	@Test
+	void failsForTheRemovalOfAProxyThatCascadesToAChangedChild() {
+		assertThatRuntimeException().isThrownBy(() -> inTransaction(() -> {
+			Basket proxy = this.entities.getReference(Basket.class, 1L);
+			Hibernate.initialize(Hibernate.unproxy(proxy, Basket.class).lines);
+			commit("update Line set amount = 7");
+			inLock(() -> this.entities.remove(proxy));
+		})).withMessageContainingAll("Baskets$Line", "would undo");
+	}
+
+	@Test
+	void failsForTheRemovalOfAProxyWhoseRowHasChanged() {
+		assertThatRuntimeException().isThrownBy(() -> inTransaction(() -> {
+			Item proxy = this.entities.getReference(Item.class, 1L);
+			Hibernate.initialize(proxy);
+			commit("update Item set stock = 50");
+			inLock(() -> this.entities.remove(proxy));
+		})).withMessageContaining("would undo");
+	}
+
+	@Test
+	void removesWhatTheLockedCodeHasReadItselfWithoutACheck() {
+		inTransaction(() -> {
+			this.entities.find(Rate.class, 1L);
+			inLock(() -> {
+				Item item = this.entities.find(Item.class, 1L);
+				assertThat(queriesOf(() -> this.entities.remove(item))).isZero();
+			});
+		});
+	}
+
+	@Test
+	void failsIfTheRowIsGone() {
+		assertConflictIn(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			commit("delete from Item");
+			inLock(() -> item.stock--);
+		});
+	}
+
+	@Test
+	void ownBulkUpdateCountsAsAnotherWriter() {
+		assertConflictIn(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			this.entities.createQuery("update Item set stock = 50").executeUpdate();
+			inLock(() -> item.stock--);
+		});
+	}
+
+	@Test
+	void ignoresAColumnThatIsNeverUpdated() {
+		commit("insert into Diary (id, pages) values (1, 0)");
+		inTransaction(() -> {
+			Diary diary = this.entities.find(Diary.class, 1L);
+			commit("update Diary set author = 'Ann'");
+			inLock(() -> diary.pages++);
+		});
+		assertThat(column("select author || pages from Diary")).containsExactly("Ann1");
+	}
+
+	@Test
+	void ignoresALaterChangeOfTheCallerOnceThatOfTheLockedCodeIsWritten() {
+		inView(FACTORY, (view) -> {
+			Item item = this.entities.find(Item.class, 1L);
+			inTransaction(() -> inLock(() -> item.stock--));
+			commit("update Item set stock = 50");
+			inTransaction(() -> item.stock--);
+		});
+		assertThat(column("select stock from Item")).containsExactly("98");
 	}
 
 	@Test

@@ -1,9 +1,14 @@
 package io.distributedlock.transaction;
 
+import java.sql.Connection;
+
+import io.distributedlock.LockLease;
+import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Item;
 import jakarta.persistence.LockModeType;
 import jakarta.persistence.OptimisticLockException;
+import org.hibernate.Session;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -26,7 +31,8 @@ class OldSnapshotTests extends AbstractJpaTests {
 	@BeforeEach
 	void missAWrite() {
 		commit("create table Snapshot as select * from Basket; update Basket set total = 50");
-		beforeEachStatement((sql) -> (sql.startsWith("select") && !sql.contains("for update")) ? sql.replace(" Basket ", " Snapshot ") : sql);
+		beforeEachStatement((sql) -> (sql.startsWith("select") && !sql.contains("for update"))
+				? sql.replace(" Basket ", " Snapshot ") : sql);
 		this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
 	}
 
@@ -38,6 +44,16 @@ class OldSnapshotTests extends AbstractJpaTests {
 	@Test
 	void guardChecksAnEntityThatTheLockedCodeHasReadItself() {
 		assertConflictIn(() -> inLock(() -> basket().total--)).withMessageContainingAll("would undo", "READ COMMITTED");
+	}
+
+	@Test
+	void guardKnowsASnapshotThatIsTheDefaultOfTheConnection() {
+		inViewWithRepeatableReads(true, () -> assertConflictIn(() -> inLock(() -> basket().total--)));
+	}
+
+	@Test
+	void guardKnowsASnapshotThatAQueryBeganWithoutAutoCommit() {
+		inViewWithRepeatableReads(false, () -> inLock(() -> assertConflictIn(() -> basket().total--)));
 	}
 
 	@Test
@@ -60,10 +76,34 @@ class OldSnapshotTests extends AbstractJpaTests {
 	@Test
 	void reloadDoesNotReplaceWhatALockingReadHasSeen() {
 		inTransaction(() -> {
-			this.entities.createQuery("from Basket", Basket.class).setLockMode(LockModeType.PESSIMISTIC_WRITE).getSingleResult();
+			this.entities.createQuery("from Basket", Basket.class)
+				.setLockMode(LockModeType.PESSIMISTIC_WRITE)
+				.getSingleResult();
 			inLock(() -> basket().total--);
 		});
 		assertThat(column("select total from Basket")).containsExactly("49");
+	}
+
+	@Test
+	void guardPassesIfTheSnapshotHasTheCurrentRow() {
+		inTransaction(() -> inLock(() -> item().stock--));
+		assertThat(column("select stock from Item")).containsExactly("99");
+	}
+
+	@Test
+	void reloadWorksAgainOnceTheSnapshotHasEnded() {
+		inView(FACTORY, (view) -> {
+			Item item = item();
+			try (LockLease lease = this.transaction.execute((status) -> this.locks.acquire(LockSpec.of("any")))) {
+				commit("update Item set stock = 50");
+				this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_DEFAULT);
+				inTransaction(() -> {
+					item().stock--;
+					assertThat(queriesOf(view::flush)).as("only the update").isOne();
+				});
+			}
+			assertThat(item.stock).isEqualTo(49);
+		});
 	}
 
 	@Test
@@ -75,6 +115,17 @@ class OldSnapshotTests extends AbstractJpaTests {
 			inTransaction(() -> inLock(() -> item().stock--));
 		});
 		assertThat(column("select stock from Item")).containsExactly("49");
+	}
+
+	private void inViewWithRepeatableReads(boolean autoCommit, Runnable request) {
+		this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_DEFAULT);
+		inView(FACTORY, (view) -> {
+			view.unwrap(Session.class).doWork((connection) -> {
+				connection.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
+				connection.setAutoCommit(autoCommit);
+			});
+			request.run();
+		});
 	}
 
 	private Basket basket() {

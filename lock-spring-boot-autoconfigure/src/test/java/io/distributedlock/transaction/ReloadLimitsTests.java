@@ -5,16 +5,30 @@ import java.util.List;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Item;
+import io.distributedlock.transaction.Baskets.Label;
+import io.distributedlock.transaction.Baskets.Line;
+import io.distributedlock.transaction.Baskets.Receipt;
+import io.distributedlock.transaction.Baskets.Shop;
 import io.distributedlock.transaction.Baskets.Van;
+import jakarta.persistence.FlushModeType;
 import jakarta.persistence.Tuple;
 import jakarta.persistence.TypedQuery;
 import jakarta.persistence.criteria.CriteriaQuery;
+import org.hibernate.CacheMode;
+import org.hibernate.Hibernate;
+import org.hibernate.Session;
+import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.query.Query;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+import org.springframework.dao.DataRetrievalFailureException;
+import org.springframework.transaction.UnexpectedRollbackException;
+
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
  * Tests which reads and locks reload an entity, and which leave it as it is.
@@ -25,9 +39,9 @@ class ReloadLimitsTests extends AbstractJpaTests {
 	@Test
 	void eachKindOfResultIsReloaded() {
 		List<Runnable> reads = List.of(() -> items().getResultList(), () -> items().getSingleResult(),
-				() -> items().setMaxResults(1).setFirstResult(0).getResultList(),
-				() -> ((Query<?>) items()).list(), () -> ((Query<?>) items()).uniqueResult(),
-				() -> ((Query<?>) items()).getSingleResultOrNull(), () -> ((Query<?>) items()).uniqueResultOptional(),
+				() -> items().setMaxResults(1).setFirstResult(0).getResultList(), () -> ((Query<?>) items()).list(),
+				() -> ((Query<?>) items()).uniqueResult(), () -> ((Query<?>) items()).getSingleResultOrNull(),
+				() -> ((Query<?>) items()).uniqueResultOptional(),
 				() -> this.entities.createQuery("select i.sku, i from Item i").getResultList(),
 				() -> this.entities.createQuery("select i.sku, i from Item i", Tuple.class).getSingleResult());
 		for (Runnable read : reads) {
@@ -44,12 +58,89 @@ class ReloadLimitsTests extends AbstractJpaTests {
 
 	@Test
 	void nativeQueryReloadsNothing() {
-		assertThat(isReloadedBy(() -> inLock(() -> this.entities.createNativeQuery("select * from Item", Item.class).getResultList()))).isFalse();
+		assertThat(isReloadedBy(
+				() -> inLock(() -> this.entities.createNativeQuery("select * from Item", Item.class).getResultList())))
+			.isFalse();
 	}
 
 	@Test
 	void streamReloadsNothing() {
 		assertThat(isReloadedBy(() -> inLock(() -> assertThat(items().getResultStream()).hasSize(1)))).isFalse();
+	}
+
+	@Test
+	void followingAReferenceReloadsNothing() {
+		commit("insert into Receipt (id, basket_id) values (1, 1)");
+		inTransaction(() -> {
+			basket();
+			commit("update Basket set total = 50");
+			inLock(() -> assertThat(this.entities.find(Receipt.class, 1L).basket.total).isEqualTo(100));
+		});
+	}
+
+	@Test
+	void elementsOfAManyToManyAreNotReloaded() {
+		commit("insert into Shop (id, sales) values (1, 0); insert into Label (id, name) values (1, 'a'); insert into Shop_Label values (1, 1)");
+		inTransaction(() -> {
+			Label label = this.entities.find(Shop.class, 1L).labels.iterator().next();
+			commit("update Label set name = 'b'");
+			inLock(() -> this.entities.find(Shop.class, 1L));
+			assertThat(label.name).isEqualTo("a");
+		});
+	}
+
+	@Test
+	void queryReloadsAProxyAndAChildBehindOne() {
+		inTransaction(() -> {
+			Basket proxy = this.entities.getReference(Basket.class, 1L);
+			Line line = Hibernate.unproxy(this.entities.getReference(Line.class, 1L), Line.class);
+			Hibernate.initialize(Hibernate.unproxy(proxy, Basket.class).lines);
+			commit("update Basket set total = 50; update Line set amount = 7");
+			inLock(() -> this.entities.createQuery("select b, b.remark from Basket b").getResultList());
+			assertThat(List.of(proxy.total(), line.amount)).containsExactly(50, 7);
+		});
+	}
+
+	@Test
+	void reloadLeavesTheModesOfTheSession() {
+		inTransaction(() -> {
+			Session session = this.entities.unwrap(Session.class);
+			session.setDefaultReadOnly(true);
+			assertThat(isReloadedBy(() -> inLock(this::find))).isTrue();
+			assertThat(
+					List.<Object>of(session.getCacheMode(), this.entities.getFlushMode(), session.isDefaultReadOnly()))
+				.containsExactly(CacheMode.NORMAL, FlushModeType.AUTO, true);
+		});
+	}
+
+	@Test
+	void entityThatTheCallerHasRefreshedIsReloadedUnderTheNextLock() {
+		inTransaction(() -> {
+			find();
+			inLock(this::find);
+			this.entities.refresh(find());
+			assertThat(isReloadedBy(() -> locked("next", this::find))).isTrue();
+		});
+	}
+
+	@Test
+	void failedReloadMarksTheTransactionForRollback() {
+		assertThatExceptionOfType(UnexpectedRollbackException.class).isThrownBy(() -> inTransaction(() -> {
+			find();
+			commit("update Item set sku = 'broken'");
+			assertThatExceptionOfType(DataRetrievalFailureException.class)
+				.isThrownBy(() -> this.locks.acquire(LockSpec.of("item", 1)));
+		}));
+	}
+
+	@Test
+	void lockInAFailedTransactionSendsNoQuery() {
+		this.transaction.executeWithoutResult((status) -> {
+			find();
+			this.entities.unwrap(SessionImplementor.class).markForRollbackOnly();
+			status.setRollbackOnly();
+			assertThat(queriesOf(() -> this.locks.execute(LockSpec.of("item", 1), (lease) -> find()))).isZero();
+		});
 	}
 
 	@Test
@@ -106,6 +197,75 @@ class ReloadLimitsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void olderLockThatIsEnteredInsideANewerOneReloads() {
+		inTransaction(() -> {
+			inLock(this::find);
+			assertThat(isReloadedBy(() -> locked("newer", () -> locked("any", this::find)))).isTrue();
+		});
+	}
+
+	@Test
+	void callThatEntersOneLockAgainAndAcquiresAnotherReloads() {
+		inTransaction(() -> {
+			basket();
+			inLock(() -> assertThat(isReloadedBy(() -> {
+				try (LockLeases leases = this.locks
+					.acquireAll(List.of(LockSpec.of("test", "any"), LockSpec.of("new")))) {
+					find();
+				}
+			})).isTrue());
+		});
+	}
+
+	@Test
+	void namedEntityStaysOldIfItIsReadOnly() {
+		assertThat(isReloadedBy(() -> {
+			this.entities.unwrap(Session.class).setReadOnly(find(), true);
+			this.locks.acquire(LockSpec.of("item", 1)).release();
+		})).isFalse();
+	}
+
+	@Test
+	void namedEntityStaysOldIfItsCollectionIsOutdatedOrItsRowIsGone() {
+		for (String write : List.of("update Basket set total = 50; delete from Line where id = 2",
+				"delete from Line; delete from Basket")) {
+			inTransaction(() -> {
+				Basket basket = basket();
+				int total = basket.total;
+				List<Line> lines = List.copyOf(basket.lines);
+				commit(write);
+				this.locks.acquire(LockSpec.of("basket", 1)).release();
+				assertThat(basket.total).isEqualTo(total);
+				assertThat(basket.lines).containsExactlyElementsOf(lines);
+			});
+		}
+	}
+
+	@Test
+	void namedEntityIsReloadedOnTheConnectionThatARouterHasChosen() {
+		inView(aliasWithRouter(), (view) -> {
+			view.getTransaction().begin();
+			Item item = view.find(Item.class, 1L);
+			commit("update Item set stock = 40");
+			this.locks.acquire(LockSpec.of("item", 1)).release();
+			view.getTransaction().commit();
+			assertThat(item.stock).isEqualTo(40);
+		});
+	}
+
+	@Test
+	void reloadOfANamedEntityReturnsTheConnectionThatItTook() {
+		inView(FACTORY, (view) -> {
+			Item item = find();
+			disconnect(view);
+			commit("update Item set stock = 50");
+			this.locks.acquire(LockSpec.of("item", 1)).release();
+			assertThat(item.stock).isEqualTo(50);
+			assertThat(POOL.getHikariPoolMXBean().getActiveConnections()).isZero();
+		});
+	}
+
+	@Test
 	void keyNamesAnEntityByEachSpellingOfItsClassOrEntityName() {
 		commit("insert into DeliveryVan (plate, miles) values ('a', 0)");
 		inTransaction(() -> {
@@ -121,7 +281,9 @@ class ReloadLimitsTests extends AbstractJpaTests {
 
 	@Test
 	void anyKeyOfSeveralLocksNamesAnEntity() {
-		assertThat(isReloadedBy(() -> this.locks.acquireAll(List.of(LockSpec.of("basket", 1), LockSpec.of("item", 1), LockSpec.of("rate", 1))).close())).isTrue();
+		assertThat(isReloadedBy(() -> this.locks
+			.acquireAll(List.of(LockSpec.of("basket", 1), LockSpec.of("item", 1), LockSpec.of("rate", 1)))
+			.close())).isTrue();
 	}
 
 	/**
@@ -140,6 +302,10 @@ class ReloadLimitsTests extends AbstractJpaTests {
 
 	private Item find() {
 		return this.entities.find(Item.class, 1L);
+	}
+
+	private Basket basket() {
+		return this.entities.find(Basket.class, 1L);
 	}
 
 	private TypedQuery<Item> items() {

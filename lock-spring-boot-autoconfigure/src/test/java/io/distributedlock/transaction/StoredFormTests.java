@@ -3,10 +3,15 @@ package io.distributedlock.transaction;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Date;
+import java.util.function.Consumer;
 
+import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.Columns.Call;
+import io.distributedlock.transaction.Columns.Sample;
 import jakarta.persistence.EntityManager;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.dao.OptimisticLockingFailureException;
 
@@ -14,7 +19,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
- * Tests that what a column does to a time is told from what another writer does.
+ * Tests that what a column does to a value is told from what another writer does.
  */
 class StoredFormTests extends AbstractJpaTests {
 
@@ -68,8 +73,50 @@ class StoredFormTests extends AbstractJpaTests {
 		});
 	}
 
-	private void save(EntityManager view, Call call) {
-		inTransaction(() -> view.persist(call));
+	@Test
+	void valuesThatTheirColumnsHaveRoundedStayAndAreNotWrittenAgain() {
+		withSample((sample) -> {
+			commit("update Sample set uses = 5");
+			inTransaction(() -> {
+				this.locks.acquire(LockSpec.of("sample", sample.id)).release();
+				assertThat(queriesOf(this.entities::flush)).isZero();
+			});
+			assertThat(sample).usingRecursiveComparison().ignoringFields("id", "uses").isEqualTo(new Sample());
+			assertThat(sample.uses).isEqualTo(5);
+		});
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "name = 'ab '", "name = 'AB'", "name = null", "remark = ''", "code = 'ac'", "ratio = 10",
+			"count = 11", "weight = 1.2346", "price = 10", "taken = date_trunc(day, taken)",
+			"taken = date_trunc(minute, taken) - interval '1' second", "sent = sent + 1", "checks = array[checks[1]]",
+			"checks = array[checks[1], checks[1]]" })
+	void guardSeesASmallChangeThatTheColumnDoesNotExplain(String change) {
+		withSample((sample) -> {
+			commit("update Sample set " + change);
+			assertConflictIn(() -> inLock(() -> sample.uses++));
+		});
+	}
+
+	@Test
+	void guardTakesATimeThatIsRoundedToTheSecondForTheWorkOfTheColumn() {
+		withSample((sample) -> {
+			commit("update Sample set taken = date_trunc(second, taken)");
+			inTransaction(() -> inLock(() -> sample.uses++));
+		});
+		assertThat(column("select uses from Sample")).containsExactly("1");
+	}
+
+	private void withSample(Consumer<Sample> request) {
+		inView(FACTORY, (view) -> {
+			Sample sample = new Sample();
+			save(view, sample);
+			request.accept(sample);
+		});
+	}
+
+	private void save(EntityManager view, Object entity) {
+		inTransaction(() -> view.persist(entity));
 	}
 
 }

@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.Baskets.Account;
 import io.distributedlock.transaction.Baskets.Ticket;
+import jakarta.persistence.LockModeType;
 import org.assertj.core.api.ThrowableAssertAlternative;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -172,6 +173,34 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 			find().balance--;
 		}));
 		assertThat(column("select balance from Account")).containsExactly("48");
+	}
+
+	@Test
+	void callThatEntersItsLockAgainIsPartOfTheOuterCode() {
+		afterOtherWriter((account) -> inLock(() -> {
+			inLock(this::find);
+			account.balance--;
+		}));
+		assertThat(column("select balance from Account")).containsExactly("49");
+	}
+
+	@Test
+	void callerGetsItsOldValuesBackAndLaterLockedCodeTheNewOnes() {
+		afterOtherWriter((account) -> {
+			for (int i = 0; i < 2; i++) {
+				inLock(() -> assertThat(find().balance).isEqualTo(50));
+				assertThat(List.of(account.balance, account.version)).containsExactly(100, 0);
+			}
+		});
+	}
+
+	@Test
+	void callerCannotWriteAnEntityThatStaysCurrentBecauseItsRowIsLocked() {
+		assertConflict((account) -> {
+			inLock(() -> this.entities.find(Account.class, 900L, LockModeType.PESSIMISTIC_WRITE));
+			assertThat(account.balance).isEqualTo(50);
+			account.balance--;
+		});
 	}
 
 	@Test

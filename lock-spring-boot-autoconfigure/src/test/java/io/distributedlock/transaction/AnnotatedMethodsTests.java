@@ -1,8 +1,13 @@
 package io.distributedlock.transaction;
 
 import java.sql.Connection;
+import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -27,18 +32,25 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
 
 /**
- * Tests the reports of entities that a lock cannot reload, and their properties.
+ * Tests what annotated methods reload and report, and the properties that change it.
  */
-class StaleReadReportsTests extends AbstractJpaTests {
+class AnnotatedMethodsTests extends AbstractJpaTests {
 
 	private static ConfigurableApplicationContext application;
 
@@ -103,6 +115,15 @@ class StaleReadReportsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void guardIsOnByDefault() {
+		run((shop) -> assertConflictIn(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			commit("update Item set stock = 50");
+			shop.read(() -> item.stock--);
+		}));
+	}
+
+	@Test
 	void reportsEntitiesIfTheReloadIsOff(CapturedOutput output) {
 		run((shop) -> inTransaction(() -> {
 			this.entities.find(Item.class, 1L);
@@ -121,6 +142,77 @@ class StaleReadReportsTests extends AbstractJpaTests {
 			assertThat(item.stock).isEqualTo(99);
 		}), "reload-limit=20");
 		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void reloadsArgumentsInContainersAndBehindProxies() {
+		List<Function<Basket, Object>> arguments = List.of((basket) -> basket, Optional::of,
+				(basket) -> new Basket[] { basket }, (basket) -> Arrays.asList(null, basket),
+				(basket) -> new HashSet<>(Set.of(basket)));
+		run((shop) -> arguments.forEach((argument) -> inTransaction(() -> {
+			Basket proxy = this.entities.getReference(Basket.class, 1L);
+			int before = proxy.total();
+			commit("update Basket set total = total - 1");
+			shop.sell(argument.apply(proxy));
+			assertThat(proxy.total()).isEqualTo(before - 1);
+		})));
+	}
+
+	@Test
+	void loadsNoArgumentThatIsLazy() {
+		run((shop) -> inTransaction(() -> {
+			Basket basket = this.entities.find(Basket.class, 1L);
+			Item proxy = this.entities.getReference(Item.class, 1L);
+			assertThat(queriesOf(() -> Arrays.asList(basket.lines, proxy, null).forEach(shop::sell))).isZero();
+		}));
+	}
+
+	@Test
+	void reloadsTheArgumentOfACallThatEntersItsLockAgain() {
+		run((shop) -> inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			commit("update Item set stock = 50");
+			assertThat(shop.read(() -> {
+				shop.sell(item);
+				return item.stock;
+			})).isEqualTo(50);
+		}));
+	}
+
+	@Test
+	void entityThatAMethodReturnsStaysCurrent() {
+		run((shop) -> inTransaction(() -> {
+			this.entities.find(Account.class, 900L);
+			commit("update Account set balance = 50, version = 1");
+			assertThat(shop.read(() -> this.entities.find(Account.class, 900L)).balance).isEqualTo(50);
+		}));
+	}
+
+	@Test
+	void methodWithItsOwnTransactionLeavesTheEntitiesOfItsCallerAlone(CapturedOutput output) {
+		run((shop) -> inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			commit("update Item set stock = 50");
+			shop.sellApart(item);
+			assertThat(item.stock).isEqualTo(100);
+		}));
+		assertThat(output).contains("detached entity of type " + Item.class.getName());
+	}
+
+	@Test
+	void acceptsASnapshotThatTheMethodSuspends() {
+		this.transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+		run((shop) -> assertThatNoException().isThrownBy(() -> inTransaction(() -> shop.sellApart(1))),
+				"stale-reads=fail");
+	}
+
+	@Test
+	void entityStaysOldIfTheReloadIsOff() {
+		run((shop) -> inTransaction(() -> {
+			this.entities.find(Item.class, 1L);
+			commit("update Item set stock = 50");
+			assertThat(shop.read(() -> this.entities.find(Item.class, 1L)).stock).isEqualTo(100);
+		}), "reload-entities=false");
 	}
 
 	@Test
@@ -185,6 +277,16 @@ class StaleReadReportsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void lastWriteWinsWithoutTheGuardEvenIfAQueryHasFlushedOldData() {
+		run((shop) -> inTransaction(() -> {
+			this.entities.find(Item.class, 1L).sku = "renamed";
+			commit("update Item set stock = 50");
+			shop.read(() -> this.entities.createQuery("from Item", Item.class).getSingleResult().stock--);
+		}), "lost-update-guard=false");
+		assertThat(column("select stock from Item")).containsExactly("99");
+	}
+
+	@Test
 	void reportsASnapshotThatAQueryBeganWithoutAutoCommit(CapturedOutput output) {
 		run((shop) -> inView(FACTORY, (view) -> {
 			view.unwrap(Session.class)
@@ -224,13 +326,24 @@ class StaleReadReportsTests extends AbstractJpaTests {
 		AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
 		prefixed(properties).and("distributed-lock.store=memory").applyTo(context);
 		context.getBeanFactory().registerSingleton("entityManagerFactory", FACTORY);
-		context.register(Shop.class, DistributedLockAutoConfiguration.class);
+		context.register(Shop.class, Transactions.class, DistributedLockAutoConfiguration.class);
 		context.refresh();
 		return context;
 	}
 
 	private static TestPropertyValues prefixed(String... properties) {
 		return TestPropertyValues.of(Stream.of(properties).map("distributed-lock.transaction."::concat));
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@EnableTransactionManagement
+	static class Transactions {
+
+		@Bean
+		JpaTransactionManager transactionManager() {
+			return new JpaTransactionManager(FACTORY);
+		}
+
 	}
 
 	static class Shop {
@@ -244,8 +357,13 @@ class StaleReadReportsTests extends AbstractJpaTests {
 		}
 
 		@DistributedLock(name = "shop")
-		Item read(Supplier<Item> query) {
+		<T> T read(Supplier<T> query) {
 			return query.get();
+		}
+
+		@DistributedLock(name = "shop")
+		@Transactional(propagation = Propagation.REQUIRES_NEW)
+		void sellApart(Object goods) {
 		}
 
 	}
