@@ -14,6 +14,7 @@ import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToMany;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.OrderBy;
 import jakarta.persistence.OrderColumn;
 import jakarta.persistence.Version;
 
@@ -31,6 +32,7 @@ final class Courses {
 		int requests;
 
 		@OneToMany(mappedBy = "course")
+		@OrderBy("place")
 		List<Seat> seats = new ArrayList<>();
 
 		/**
@@ -54,6 +56,8 @@ final class Courses {
 
 		@Id
 		long id;
+
+		Integer place;
 
 		@ManyToOne
 		Course course;

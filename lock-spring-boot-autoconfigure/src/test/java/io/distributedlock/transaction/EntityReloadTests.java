@@ -97,6 +97,16 @@ class EntityReloadTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void keepsAChangeInsideAnArray() {
+		commit("insert into Account_codes (Account_id, codes_order, codes) values (900, 0, 'x')");
+		inTransaction(() -> {
+			this.entities.find(Account.class, 900L).codes[0] = "y";
+			lock("any");
+		});
+		assertThat(column("select codes from Account_codes")).containsExactly("y");
+	}
+
+	@Test
 	void reloadsACollectionThatTheCallerUses() {
 		inTransaction(() -> {
 			Basket basket = this.entities.find(Basket.class, 1L);

@@ -22,6 +22,8 @@ import jakarta.persistence.EntityGraph;
 import jakarta.persistence.LockModeType;
 import jakarta.persistence.TypedQuery;
 import org.hibernate.Hibernate;
+import org.hibernate.LockMode;
+import org.hibernate.Session;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -119,13 +121,13 @@ class LockedReadsTests extends AbstractJpaTests {
 	void lockingQueryLeavesOtherEntitiesAsTheyAre() {
 		inTransaction(() -> {
 			Account account = this.entities.find(Account.class, 900L);
-			LockModeType mode = this.entities.getLockMode(account);
+			Session session = this.entities.unwrap(Session.class);
 			commit("update Account set balance = 50, version = 1");
 			inLock(() -> {
 				baskets("from Basket").setLockMode(LockModeType.PESSIMISTIC_WRITE).getResultList();
 				assertThat(account.balance).isEqualTo(100);
 			});
-			assertThat(this.entities.getLockMode(account)).isEqualTo(mode);
+			assertThat(session.getCurrentLockMode(account)).isEqualTo(LockMode.READ);
 		});
 	}
 
@@ -337,6 +339,16 @@ class LockedReadsTests extends AbstractJpaTests {
 			commit("update Stall set cents = 700");
 			this.locks.acquire(LockSpec.of("stall", 1)).release();
 			assertThat(stall.euros).isEqualTo(7);
+		});
+	}
+
+	@Test
+	void deletedEntityWithTransientValuesIsNotFound() {
+		commit("merge into Stall (id, cents, sign) values (1, 100, 'open')");
+		inView(FACTORY, (view) -> {
+			view.find(Baskets.Stall.class, 1L);
+			commit("delete from Stall");
+			inLock(() -> assertThat(view.find(Baskets.Stall.class, 1L)).isNull());
 		});
 	}
 

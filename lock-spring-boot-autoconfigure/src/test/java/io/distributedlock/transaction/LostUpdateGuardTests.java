@@ -12,6 +12,7 @@ import java.util.function.Consumer;
 import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Diary;
 import io.distributedlock.transaction.Baskets.Item;
+import io.distributedlock.transaction.Baskets.Legacy;
 import io.distributedlock.transaction.Baskets.Line;
 import io.distributedlock.transaction.Baskets.Rate;
 import io.distributedlock.transaction.Baskets.Safe;
@@ -129,6 +130,11 @@ class LostUpdateGuardTests extends AbstractJpaTests {
 			commit("delete from Item");
 			inLock(() -> item.stock--);
 		});
+	}
+
+	@Test
+	void failsForAnEntityThatCouldNotBeReloaded() {
+		assertNotices(Legacy.class, "Legacy set cents = 50", (legacy) -> this.entities.find(Legacy.class, 1L).cents--);
 	}
 
 	@Test

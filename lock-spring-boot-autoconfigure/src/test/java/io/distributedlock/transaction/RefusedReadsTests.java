@@ -3,6 +3,8 @@ package io.distributedlock.transaction;
 import java.util.List;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.Baskets.Account;
+import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Teams.Coach;
 import io.distributedlock.transaction.Teams.League;
 import io.distributedlock.transaction.Teams.Team;
@@ -68,6 +70,26 @@ class RefusedReadsTests extends AbstractJpaTests {
 			assertThatExceptionOfType(IllegalTransactionStateException.class)
 				.isThrownBy(() -> inLock(() -> view.find(Coach.class, 1L)));
 		});
+	}
+
+	@Test
+	void refusesAChangedCollectionOfAnEntityWithAVersion() {
+		assertThatExceptionOfType(IllegalTransactionStateException.class).isThrownBy(() -> inTransaction(() -> {
+			this.entities.find(Account.class, 900L).limits.put("day", 5);
+			inLock(() -> this.entities.find(Account.class, 900L));
+		}));
+	}
+
+	@Test
+	void acceptsAnEntityThatTheLockedCodeHasChangedBeforeFindingIt() {
+		inTransaction(() -> {
+			Item item = this.entities.find(Item.class, 1L);
+			inLock(() -> {
+				item.stock--;
+				this.entities.find(Item.class, 1L);
+			});
+		});
+		assertThat(column("select stock from Item")).containsExactly("99");
 	}
 
 	@Test

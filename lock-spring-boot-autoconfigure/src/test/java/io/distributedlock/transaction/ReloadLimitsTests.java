@@ -1,6 +1,7 @@
 package io.distributedlock.transaction;
 
 import java.util.List;
+import java.util.function.IntFunction;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
@@ -54,6 +55,15 @@ class ReloadLimitsTests extends AbstractJpaTests {
 		CriteriaQuery<Item> query = FACTORY.getCriteriaBuilder().createQuery(Item.class);
 		query.from(Item.class);
 		assertThat(isReloadedBy(() -> inLock(() -> this.entities.createQuery(query).getResultList()))).isTrue();
+	}
+
+	@Test
+	void queryThatSpringDataHasUnwrappedReloads() {
+		assertThat(isReloadedBy(() -> inLock(() -> {
+			TypedQuery<Item> query = items();
+			assertThat(query.<Object>unwrap(null)).isInstanceOf(Query.class);
+			query.getResultList();
+		}))).isTrue();
 	}
 
 	@Test
@@ -199,8 +209,20 @@ class ReloadLimitsTests extends AbstractJpaTests {
 	@Test
 	void olderLockThatIsEnteredInsideANewerOneReloads() {
 		inTransaction(() -> {
+			basket();
 			inLock(this::find);
 			assertThat(isReloadedBy(() -> locked("newer", () -> locked("any", this::find)))).isTrue();
+		});
+	}
+
+	@Test
+	void newerLockThatIsEnteredAgainInsideAnOlderOneReloads() {
+		inTransaction(() -> {
+			basket();
+			inLock(() -> assertThat(isReloadedBy(() -> {
+				locked("newer", this::basket);
+				locked("newer", this::find);
+			})).isTrue());
 		});
 	}
 
@@ -242,14 +264,33 @@ class ReloadLimitsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void namedEntityWithoutAnEmbeddableStaysOldIfItsCollectionIsOutdated() {
+		commit("insert into Shop (id, sales) values (1, 0); insert into Label (id, name) values (1, 'a')");
+		inTransaction(() -> {
+			Shop shop = this.entities.find(Shop.class, 1L);
+			Hibernate.initialize(shop.labels);
+			commit("update Shop set sales = 1; insert into Shop_Label values (1, 1)");
+			this.locks.acquire(LockSpec.of("shop", 1)).release();
+			assertThat(shop.sales).isZero();
+		});
+	}
+
+	@Test
 	void namedEntityIsReloadedOnTheConnectionThatARouterHasChosen() {
 		inView(aliasWithRouter(), (view) -> {
 			view.getTransaction().begin();
 			Item item = view.find(Item.class, 1L);
-			commit("update Item set stock = 40");
-			this.locks.acquire(LockSpec.of("item", 1)).release();
+			IntFunction<Integer> stockAfter = (stock) -> {
+				commit("update Item set stock = " + stock);
+				this.locks.acquire(LockSpec.of("item", 1)).release();
+				return item.stock;
+			};
+			assertThat(stockAfter.apply(50)).isEqualTo(50);
 			view.getTransaction().commit();
-			assertThat(item.stock).isEqualTo(40);
+			assertThat(stockAfter.apply(40)).isEqualTo(40);
+			view.getTransaction().begin();
+			assertThat(stockAfter.apply(30)).as("a later transaction may have another database").isEqualTo(40);
+			view.getTransaction().commit();
 		});
 	}
 

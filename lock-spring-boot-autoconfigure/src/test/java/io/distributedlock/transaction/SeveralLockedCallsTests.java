@@ -76,6 +76,15 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void nextLockGetsTheCurrentOrderOfASortedCollection() {
+		after(ADD_SEAT + "; update Seat set place = id", () -> {
+			inLock(() -> course().requests++);
+			commit("update Seat set place = -id");
+			assertThat(locked("another", () -> course().seats)).extracting((seat) -> seat.id).containsExactly(2L, 1L);
+		});
+	}
+
+	@Test
 	void entityStaysCurrentHoweverTheLockedCodeHasChangedIt() {
 		for (Consumer<Course> code : List.<Consumer<Course>>of((early) -> {
 			course().requests++;

@@ -143,6 +143,19 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void queryOfSeveralEntitiesAdvancesEachVersion() {
+		commit("insert into Account (id, version, balance) values (901, 0, 100)");
+		inTransaction(() -> {
+			this.entities.createQuery("from Account", Account.class).getResultList();
+			commit("update Account set balance = 50, version = 1");
+			inLock(() -> this.entities.createQuery("from Account", Account.class)
+				.getResultList()
+				.forEach((each) -> each.balance--));
+		});
+		assertThat(column("select balance from Account")).containsExactly("49", "49");
+	}
+
+	@Test
 	void callerCanWriteAfterItsOwnRefresh() {
 		afterOtherWriter((account) -> {
 			locked("any", this::find);
