@@ -12,7 +12,6 @@ import io.distributedlock.transaction.Baskets.Vehicle;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
@@ -97,7 +96,7 @@ class GuardedRowsTests extends AbstractJpaTests {
 	}
 
 	private static boolean hasLockedRow(String table) {
-		// A JdbcTemplate would use the connection of the transaction
+		// Spring's template would use the connection of the transaction
 		try (Connection other = POOL.getConnection(); Statement statement = other.createStatement()) {
 			return !statement.executeQuery("select 1 from " + table + " for update skip locked").next();
 		}

@@ -10,6 +10,7 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
+import io.distributedlock.transaction.Baskets.Account;
 import io.distributedlock.transaction.Baskets.Item;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -47,6 +48,17 @@ class LockTokenTransactionTests extends AbstractJpaTests {
 			this.locks.execute(this.spec, token, (lease) -> sell());
 		});
 		assertThat(column("select stock from Item")).containsExactly("49");
+	}
+
+	@Test
+	void entityThatCodeUnderATokenReturnsStaysCurrent() {
+		LockToken token = token();
+		inTransaction(() -> {
+			Account account = this.entities.find(Account.class, 900L);
+			commit("update Account set balance = 50, version = 1");
+			this.locks.execute(this.spec, token, (lease) -> this.entities.find(Account.class, 900L));
+			assertThat(account.balance).isEqualTo(50);
+		});
 	}
 
 	@Test

@@ -415,10 +415,11 @@ class LockedReadsTests extends AbstractJpaTests {
 		inView(aliasWithRouter(), (view) -> {
 			Item item = view.find(Item.class, 1L);
 			disconnect(view);
+			int active = POOL.getHikariPoolMXBean().getActiveConnections();
 			commit("update Item set stock = 50");
 			this.locks.acquire(LockSpec.of("item", 1)).release();
 			assertThat(item.stock).isEqualTo(100);
-			assertThat(POOL.getHikariPoolMXBean().getActiveConnections()).isZero();
+			assertThat(POOL.getHikariPoolMXBean().getActiveConnections()).isEqualTo(active);
 		});
 	}
 

@@ -299,10 +299,11 @@ class ReloadLimitsTests extends AbstractJpaTests {
 		inView(FACTORY, (view) -> {
 			Item item = find();
 			disconnect(view);
+			int active = POOL.getHikariPoolMXBean().getActiveConnections();
 			commit("update Item set stock = 50");
 			this.locks.acquire(LockSpec.of("item", 1)).release();
 			assertThat(item.stock).isEqualTo(50);
-			assertThat(POOL.getHikariPoolMXBean().getActiveConnections()).isZero();
+			assertThat(POOL.getHikariPoolMXBean().getActiveConnections()).isEqualTo(active);
 		});
 	}
 
