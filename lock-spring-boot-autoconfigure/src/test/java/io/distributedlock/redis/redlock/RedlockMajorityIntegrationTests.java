@@ -232,6 +232,7 @@ class RedlockMajorityIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
 	void twoOfFiveNodesAreNoMajority() {
 		try (RedlockServers more = RedlockServers.start(2)) {
 			RedlockLockStore five = RedlockServers.store(

@@ -55,6 +55,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @TestInstance(Lifecycle.PER_CLASS)
+@Tag("full")
 class ShopApplicationIntegrationTests {
 
 	static final String WARNING = "protects no data that was read before it";
@@ -124,7 +125,6 @@ class ShopApplicationIntegrationTests {
 	@ParameterizedTest
 	@CsvSource({ "after-read, 50", "entity, 50", "in-transaction, 50", "twice, 25", "with-operations, 50",
 			"by-query, 50" })
-	@Tag("full")
 	void fiftySalesLeaveFifty(String way, int requests, CapturedOutput output) throws Exception {
 		int logged = output.length();
 		concurrently(requests, () -> post(this.application, way));
@@ -134,6 +134,7 @@ class ShopApplicationIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "after-query", "apart", "after-commit" })
+	@Tag("internals")
 	void saleFollowsThatOfAnotherCustomer(String way) throws Exception {
 		post(this.application, way);
 		assertThat(stock()).isEqualTo(98);
@@ -141,7 +142,6 @@ class ShopApplicationIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "in-transaction", "after-read" })
-	@Tag("full")
 	void requestsWithAndWithoutAConnectionAllSucceed(String way) throws Exception {
 		assertMixedSales(way, this.application);
 	}
@@ -170,7 +170,6 @@ class ShopApplicationIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void waitingRequestReturnsItsIdleConnectionToTheHolder() throws Exception {
 		LockTemplate locks = this.application.getBean(LockTemplate.class);
 		List<Future<String>> sales = new ArrayList<>();
@@ -188,12 +187,14 @@ class ShopApplicationIntegrationTests {
 	}
 
 	@Test
+	@Tag("internals")
 	void transactionCommitsThoughTheLastHolderDeletedARow() throws Exception {
 		post(this.application, "after-deletion");
 		assertThat(stock()).isEqualTo(99);
 	}
 
 	@Test
+	@Tag("internals")
 	void jobSeesTheSaleOfACustomer() {
 		this.application.getBean(StandingOrders.class).add(this.product);
 		Awaitility.await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> assertThat(stock()).isEqualTo(98));
@@ -201,7 +202,6 @@ class ShopApplicationIntegrationTests {
 
 	@ParameterizedTest
 	@ValueSource(strings = { "evict", "put" })
-	@Tag("full")
 	void cachedBalanceCountsEachIncrement(String way) throws Exception {
 		Balances balances = this.application.getBean(Balances.class);
 		ObjIntConsumer<String> save = way.equals("put") ? balances::saveAndPut : balances::saveAndEvict;
@@ -215,7 +215,6 @@ class ShopApplicationIntegrationTests {
 	}
 
 	@Test
-	@Tag("full")
 	void missingValueIsLoadedOnce() throws Exception {
 		assertLoadedOnce("apple", this.application);
 	}

@@ -1,4 +1,4 @@
-package io.distributedlock;
+package io.distributedlock.structure;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,6 +28,7 @@ import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
+import io.distributedlock.InternalApi;
 import org.jspecify.annotations.NullMarked;
 
 import org.springframework.aop.Advisor;
@@ -53,7 +54,8 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for the structure of the main code.
+ * Tests for the structure of the main code. They are slow, and the name of their package
+ * lets them start early: at the end of a build, they would leave one core idle.
  */
 @AnalyzeClasses(packages = "io.distributedlock", importOptions = DoNotIncludeTests.class)
 @ArchTag("boot-neutral")

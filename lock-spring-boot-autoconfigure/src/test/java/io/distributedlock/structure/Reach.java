@@ -1,4 +1,4 @@
-package io.distributedlock;
+package io.distributedlock.structure;
 
 import java.io.IOException;
 import java.nio.file.Files;
