@@ -4,7 +4,7 @@
  * same lock, unless the call loses {@code onceFor}, {@code fenced} or a stricter
  * {@code onStoreFailure}.
  * <p>
- * It reads the byte code, and so has limits:
+ * The check reads the byte code, and so has limits:
  * <ul>
  * <li>It gives a false warning if the caller computes or loads the key that it passes. It
  * also gives one if a method that is not private relies on its callers to hold the lock.
