@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 import org.hibernate.SessionEventListener;
+import org.hibernate.cache.spi.access.EntityDataAccess;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.CollectionKey;
 import org.hibernate.engine.spi.EntityKey;
@@ -41,7 +42,10 @@ final class DeletedEntities implements SessionEventListener {
 		context().removeEntityHolder(key);
 		itsCollections.keySet().forEach(context()::removeCollectionByKey);
 		if (key.getPersister().canReadFromCache()) {
-			this.session.getFactory().getCache().evictEntityData(key.getEntityName(), key.getIdentifier());
+			// The factory's own method for this would leave the tenant out of the key
+			EntityDataAccess cache = key.getPersister().getCacheAccessStrategy();
+			cache.evict(cache.generateCacheKey(key.getIdentifier(), key.getPersister(), this.session.getFactory(),
+					this.session.getTenantIdentifier()));
 		}
 	}
 

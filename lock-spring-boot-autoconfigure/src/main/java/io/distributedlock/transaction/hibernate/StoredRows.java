@@ -13,11 +13,14 @@ import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.SessionBuilder;
 import org.hibernate.SessionFactory;
+import org.hibernate.cache.spi.access.NaturalIdDataAccess;
+import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.graph.GraphSemantic;
 import org.hibernate.graph.spi.RootGraphImplementor;
+import org.hibernate.metamodel.mapping.NaturalIdMapping;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.persister.entity.UnionSubclassEntityPersister;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +36,10 @@ final class StoredRows implements AutoCloseable {
 
 	private static final int BATCH_SIZE = 500;
 
+	private final SessionImplementor original;
+
+	private final SessionModes originalModes;
+
 	private final SessionImplementor session;
 
 	StoredRows(SessionImplementor original) {
@@ -47,6 +54,8 @@ final class StoredRows implements AutoCloseable {
 		this.session = (SessionImplementor) ((tenant != null) ? builder.tenantIdentifier(tenant) : builder)
 			.openSession();
 		this.session.setCacheMode(CacheMode.IGNORE);
+		this.original = original;
+		this.originalModes = SessionModes.suspend(original);
 	}
 
 	/**
@@ -54,8 +63,12 @@ final class StoredRows implements AutoCloseable {
 	 */
 	@SuppressWarnings("removal")
 	void readAll(EntityPersister type, List<Object> ids) {
+		// Hibernate 7.4 does not apply the session's cache mode to this load
 		withoutAssociations(type,
-				() -> this.session.byMultipleIds(type.getEntityName()).withBatchSize(BATCH_SIZE).multiLoad(ids));
+				() -> this.session.byMultipleIds(type.getEntityName())
+					.with(CacheMode.IGNORE)
+					.withBatchSize(BATCH_SIZE)
+					.multiLoad(ids));
 	}
 
 	/**
@@ -92,6 +105,15 @@ final class StoredRows implements AutoCloseable {
 			load.run();
 		}
 		return get(type, id);
+	}
+
+	/**
+	 * Read one row even if a restriction or a filter hides it. This read cannot lock the
+	 * row.
+	 * @return the values of its attributes, or null if there is no such row
+	 */
+	@Nullable Object @Nullable [] readUnrestricted(EntityPersister type, Object id) {
+		return type.getDatabaseSnapshot(id, this.session);
 	}
 
 	/**
@@ -142,7 +164,33 @@ final class StoredRows implements AutoCloseable {
 
 	@Override
 	public void close() {
-		this.session.close();
+		try {
+			this.originalModes.restore();
+			evictUncommittedNaturalIds();
+		}
+		finally {
+			this.session.close();
+		}
+	}
+
+	/**
+	 * Hibernate caches the natural id of a loaded entity in every cache mode. After a
+	 * rollback, that entry would lead to a row that does not exist.
+	 */
+	private void evictUncommittedNaturalIds() {
+		PersistenceContext managed = this.original.getPersistenceContextInternal();
+		for (Map.Entry<Object, EntityEntry> each : this.session.getPersistenceContextInternal()
+			.reentrantSafeEntityEntries()) {
+			EntityPersister type = each.getValue().getPersister().getRootEntityDescriptor().getEntityPersister();
+			NaturalIdMapping naturalId = type.getNaturalIdMapping();
+			NaturalIdDataAccess cache = (naturalId != null) ? naturalId.getCacheAccess() : null;
+			Object entity = (cache != null) ? managed.getEntity(each.getValue().getEntityKey()) : null;
+			EntityEntry entry = (entity != null) ? managed.getEntry(entity) : null;
+			if (naturalId != null && cache != null && entry != null && entry.getLockMode() == LockMode.WRITE) {
+				cache.evict(cache.generateCacheKey(naturalId.extractNaturalIdFromEntity(each.getKey()), type,
+						this.session));
+			}
+		}
 	}
 
 }

@@ -10,6 +10,7 @@ import java.util.Set;
 
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
+import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
 import org.hibernate.SessionEventListener;
 import org.hibernate.engine.spi.PersistenceContext;
@@ -212,8 +213,10 @@ final class TrackedSession implements SessionEventListener {
 
 	@Override
 	public void partialFlushStart() {
-		flushStart();
-		this.flushesForQuery = true;
+		if (flushesBeforeQueries()) {
+			flushStart();
+			this.flushesForQuery = true;
+		}
 	}
 
 	@Override
@@ -223,7 +226,17 @@ final class TrackedSession implements SessionEventListener {
 
 	@Override
 	public void partialFlushEnd(int entityCount, int collectionCount) {
-		flushEnd(entityCount, collectionCount);
+		if (flushesBeforeQueries()) {
+			flushEnd(entityCount, collectionCount);
+		}
+	}
+
+	/**
+	 * Hibernate announces a flush before a query even in the mode that never flushes.
+	 * Reloads and checks use that mode, and a query of a callback must not disturb them.
+	 */
+	private boolean flushesBeforeQueries() {
+		return this.session.getHibernateFlushMode() != FlushMode.MANUAL;
 	}
 
 	void beforeUpdate(Object instance, @Nullable Object[] state) {
