@@ -181,12 +181,24 @@ final class LoadedCollection {
 		if (this.persister.isInverse()) {
 			return false;
 		}
-		boolean all = replaced || this.collection.needsRecreate(this.persister) || this.collection.empty();
+		boolean underFilter = this.persister.isAffectedByEnabledFilters(this.session);
+		// Under a filter, Hibernate empties a collection row by row
+		boolean all = replaced || this.collection.needsRecreate(this.persister)
+				|| (this.collection.empty() && !underFilter);
 		CollectionRows overwritten = all ? storedRows() : storedRows().without(currentRows());
 		// Links to entities without an index need no check: removing a link that another
 		// writer has removed already undoes nothing
 		return (all || (overwritten.size() > 0 && (!elementType().isEntityType() || this.persister.hasIndex())))
-				&& owner.get().filter((row) -> !areIn(overwritten, all, row)).isPresent();
+				&& owner.get().filter((row) -> !areIn(overwritten, all, row)).isPresent()
+				&& !(replaced && underFilter && isStoredUnderFilter());
+	}
+
+	/**
+	 * Return whether the session's filters show the rows that were read, and no others.
+	 * The rows that they hide do not prove that there was another writer.
+	 */
+	private boolean isStoredUnderFilter() {
+		return storedRows().areIn(rows(loadCopy()), true, new StoredForm(this.session, null, true));
 	}
 
 	/**
