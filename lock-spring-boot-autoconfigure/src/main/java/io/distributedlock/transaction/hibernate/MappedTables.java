@@ -2,10 +2,16 @@ package io.distributedlock.transaction.hibernate;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLNonTransientConnectionException;
+import java.sql.SQLRecoverableException;
+import java.sql.SQLTransientException;
 import java.sql.Savepoint;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.hibernate.LockMode;
 import org.hibernate.dialect.CockroachDialect;
 import org.hibernate.dialect.Dialect;
@@ -15,60 +21,83 @@ import org.hibernate.exception.SQLGrammarException;
 
 /**
  * Knows which entities of a session factory can be read by their id. An entity that only
- * maps the result of a native query has no table.
+ * maps the result of a native query has no table. Others can be read only inside a
+ * transaction, because each transaction sets the schema, role or variables of its tenant.
+ * So the answers inside and outside a transaction are kept apart.
  */
 final class MappedTables {
 
-	private final Map<String, Boolean> readable = new ConcurrentHashMap<>();
+	private static final Log logger = LogFactory.getLog(MappedTables.class);
+
+	/**
+	 * The SQL states that no setting of a transaction prevents: a broken connection, a
+	 * transaction that has failed, a deadlock, a lack of resources, a timeout or
+	 * cancellation, and a fault or stop of the server.
+	 */
+	private static final Pattern INCIDENTS = Pattern.compile("(08|25|40|53|57|58|70|HY|XX).*|55P03");
+
+	private final Map<String, Boolean> readableInside = new ConcurrentHashMap<>();
+
+	private final Map<String, Boolean> readableOutside = new ConcurrentHashMap<>();
 
 	/**
 	 * Read entities of one type by their id, unless that is impossible.
 	 * @param sample one of these entities
 	 */
 	void read(SessionImplementor session, TrackedEntity sample, Runnable read) {
-		if (session.isTransactionInProgress() || !endsTransactionOnFailure(session)) {
-			readIfMapped(session, sample, read);
-			return;
+		if (session.isTransactionInProgress()) {
+			readInside(session, sample, read);
 		}
-		Connection connection = session.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection();
-		try {
-			if (!connection.getAutoCommit()) {
-				readIfMapped(session, sample, read);
-				return;
-			}
-			// PostgreSQL returns a large object only inside a transaction
-			connection.setAutoCommit(false);
-			try {
-				readIfMapped(session, sample, read);
-			}
-			finally {
-				// A callback of the entity may have given the connection back to the pool
-				if (!connection.isClosed()) {
-					// End the transaction with a rollback, which unlike a commit also
-					// succeeds after a failed read
-					connection.rollback();
-					connection.setAutoCommit(true);
-				}
-			}
-		}
-		catch (SQLException ex) {
-			throw session.getJdbcServices().getSqlExceptionHelper().convert(ex, "Could not switch auto-commit");
+		else {
+			readOutside(session, sample.type().getEntityName(), read);
 		}
 	}
 
-	private void readIfMapped(SessionImplementor session, TrackedEntity sample, Runnable read) {
+	private void readInside(SessionImplementor session, TrackedEntity sample, Runnable read) {
 		String type = sample.type().getEntityName();
-		Boolean known = this.readable.get(type);
+		Boolean known = this.readableInside.get(type);
 		if (known == null && endsTransactionOnFailure(session)) {
 			known = probe(session, sample);
-			this.readable.put(type, known);
+			this.readableInside.put(type, known);
 		}
 		if (known == null) {
-			this.readable.put(type, succeeds(read));
+			this.readableInside.put(type, succeeds(read));
 		}
 		else if (known) {
 			read.run();
 		}
+	}
+
+	private void readOutside(SessionImplementor session, String type, Runnable read) {
+		if (!this.readableOutside.getOrDefault(type, true)) {
+			return;
+		}
+		try {
+			runIsolated(session, read);
+			this.readableOutside.put(type, true);
+		}
+		catch (RuntimeException ex) {
+			if (!isRefusal(ex)) {
+				throw ex;
+			}
+			// A type that has been readable is tried again, because a refusal can depend
+			// on the row, or on what earlier transactions have left in the connection
+			this.readableOutside.putIfAbsent(type, false);
+			logger.debug("Entities of type %s cannot be reloaded outside a transaction".formatted(type), ex);
+		}
+	}
+
+	/**
+	 * Return whether the database has refused a read. A policy can raise any SQL state,
+	 * so only the failures that are no refusals can be listed.
+	 */
+	private static boolean isRefusal(Throwable failure) {
+		if (!(failure instanceof SQLException ex)) {
+			return failure.getCause() != null && isRefusal(failure.getCause());
+		}
+		return ex.getSQLState() != null && !INCIDENTS.matcher(ex.getSQLState()).matches()
+				&& !(ex instanceof SQLTransientException || ex instanceof SQLRecoverableException
+						|| ex instanceof SQLNonTransientConnectionException);
 	}
 
 	private static boolean endsTransactionOnFailure(SessionImplementor session) {
@@ -79,23 +108,74 @@ final class MappedTables {
 	}
 
 	/**
-	 * Return whether an entity can be read by its id. The read runs behind a savepoint
-	 * and in a second session, so that a failure does not end the application's
-	 * transaction.
+	 * Return whether an entity can be read by its id. The read runs in a second session,
+	 * so that a failure does not end the application's transaction.
 	 */
 	private static boolean probe(SessionImplementor session, TrackedEntity sample) {
-		Connection connection = session.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection();
 		try (StoredRows rows = new StoredRows(session)) {
-			Savepoint savepoint = connection.getAutoCommit() ? null : connection.setSavepoint();
-			boolean found = succeeds(() -> rows.read(sample.type(), sample.entry().getId(), LockMode.NONE));
-			if (savepoint != null) {
-				connection.rollback(savepoint);
-				connection.releaseSavepoint(savepoint);
+			return succeeds(
+					() -> runIsolated(session, () -> rows.read(sample.type(), sample.entry().getId(), LockMode.NONE)));
+		}
+	}
+
+	/**
+	 * Run a read whose failure leaves the connection usable.
+	 */
+	private static void runIsolated(SessionImplementor session, Runnable read) {
+		if (!endsTransactionOnFailure(session)) {
+			read.run();
+			return;
+		}
+		Connection connection = session.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection();
+		try {
+			if (connection.getAutoCommit()) {
+				runInOwnTransaction(connection, read);
 			}
-			return found;
+			else {
+				runBehindSavepoint(connection, read);
+			}
 		}
 		catch (SQLException ex) {
-			throw session.getJdbcServices().getSqlExceptionHelper().convert(ex, "Could not use a savepoint");
+			throw session.getJdbcServices().getSqlExceptionHelper().convert(ex, "Could not begin or end a reload");
+		}
+	}
+
+	/**
+	 * PostgreSQL returns a large object only inside a transaction.
+	 */
+	private static void runInOwnTransaction(Connection connection, Runnable read) throws SQLException {
+		connection.setAutoCommit(false);
+		try {
+			read.run();
+		}
+		finally {
+			// A callback of the entity may have given the connection back to the pool
+			if (!connection.isClosed()) {
+				// End the transaction with a rollback, which unlike a commit also
+				// succeeds after a failed read
+				connection.rollback();
+				connection.setAutoCommit(true);
+			}
+		}
+	}
+
+	/**
+	 * A full rollback would also undo what was set when the connection was taken.
+	 */
+	private static void runBehindSavepoint(Connection connection, Runnable read) throws SQLException {
+		Savepoint savepoint = connection.setSavepoint();
+		boolean failed = true;
+		try {
+			read.run();
+			failed = false;
+		}
+		finally {
+			if (!connection.isClosed()) {
+				if (failed) {
+					connection.rollback(savepoint);
+				}
+				connection.releaseSavepoint(savepoint);
+			}
 		}
 	}
 
