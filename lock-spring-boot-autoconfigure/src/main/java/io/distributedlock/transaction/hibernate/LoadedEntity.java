@@ -35,6 +35,7 @@ import org.hibernate.type.BasicType;
 import org.hibernate.type.CollectionType;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.EntityType;
+import org.hibernate.type.ManyToOneType;
 import org.hibernate.type.OneToOneType;
 import org.hibernate.type.Type;
 import org.jspecify.annotations.Nullable;
@@ -286,7 +287,7 @@ final class LoadedEntity {
 	/**
 	 * Return whether the row certainly has another value than the one that was read.
 	 */
-	private boolean differsFrom(LoadedEntity row, int attribute) {
+	boolean differsFrom(LoadedEntity row, int attribute) {
 		return !isStoredAs(attribute, this.stored[attribute], row.storedValue(attribute, this), true)
 				&& isComparable(attribute);
 	}
@@ -359,9 +360,44 @@ final class LoadedEntity {
 		if (this.persister.isVersioned()) {
 			return !hasVersion(row.entry.getVersion());
 		}
+		return writtenAttributes(state).anyMatch((i) -> differsFrom(row, i));
+	}
+
+	/**
+	 * Return whether an update would overwrite a column that has changed since it was
+	 * read, in a row that a restriction or a filter hides.
+	 * @param row Hibernate's snapshot of that row
+	 * @param partial whether only changed columns are written
+	 */
+	boolean wouldUndoChangeInHiddenRow(@Nullable Object[] row, @Nullable Object[] state, boolean partial) {
+		return writtenAttributes(partial ? state : null).anyMatch((i) -> !isInSnapshot(i, this.stored[i], row[i])
+				&& !isInSnapshot(i, state[i], row[i]) && isComparable(i));
+	}
+
+	private boolean isInSnapshot(int attribute, @Nullable Object value, @Nullable Object stored) {
+		Type type = this.types[attribute];
+		if (type instanceof ManyToOneType && Value.isKnown(value)) {
+			// A snapshot has the foreign key in place of the entity
+			return !type.isModified(stored, value, new boolean[0], this.session);
+		}
+		// Hibernate leaves embeddables out of a snapshot
+		return type.isAssociationType() || type.isComponentType() || isStoredAs(attribute, value, stored, true);
+	}
+
+	/**
+	 * Return whether the stored value of an attribute is certainly not the given one.
+	 */
+	boolean lacksValue(int attribute, @Nullable Object value) {
+		return !isStoredAs(attribute, value, this.stored[attribute], true);
+	}
+
+	/**
+	 * Return the attributes that an update includes.
+	 * @param state the new values if only changed columns are written, or else null
+	 */
+	IntStream writtenAttributes(@Nullable Object @Nullable [] state) {
 		return IntStream.range(0, this.types.length)
-			.anyMatch((i) -> this.persister.getPropertyUpdateability()[i] && (state == null || isWritten(i, state[i]))
-					&& differsFrom(row, i));
+			.filter((i) -> this.persister.getPropertyUpdateability()[i] && (state == null || isWritten(i, state[i])));
 	}
 
 	/**

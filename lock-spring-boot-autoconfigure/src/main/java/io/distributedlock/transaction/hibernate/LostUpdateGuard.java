@@ -1,5 +1,6 @@
 package io.distributedlock.transaction.hibernate;
 
+import java.util.List;
 import java.util.Optional;
 
 import org.hibernate.LockMode;
@@ -12,7 +13,8 @@ import org.springframework.util.function.SingletonSupplier;
 /**
  * Fails a flush that would lose an update. Either the write is based on outdated data and
  * would undo another writer's change, or the application has changed a value that a
- * reload had already replaced.
+ * reload had already replaced, or a reload has brought values that the transaction's row
+ * does not have.
  */
 final class LostUpdateGuard {
 
@@ -78,6 +80,39 @@ final class LostUpdateGuard {
 		if (call != null && wouldUndoChange(entity, state)) {
 			throw lostUpdate(entity, call);
 		}
+		UnconfirmedReload reload = entity.unconfirmedReload();
+		if (reload != null) {
+			confirm(reload, entity, state);
+		}
+	}
+
+	/**
+	 * Check the values that a reload has brought before the transaction began. Another
+	 * value in the row fails only a write of locked code, and only if that write changes
+	 * it. The caller may overwrite other writers, as it does without the library.
+	 */
+	private void confirm(UnconfirmedReload reload, TrackedEntity entity, @Nullable Object @Nullable [] state) {
+		LoadedEntity loaded = entity.inspect();
+		List<Integer> attributes = reload.attributesOf(loaded, writesOnlyChanges(entity.type()) ? state : null);
+		boolean byLockedCode = entity.wasChangedSince(reload.code());
+		if (!attributes.isEmpty() && reload.code().call().guardsUpdates() && (state != null || byLockedCode)) {
+			try (StoredRows rows = new StoredRows(this.session)) {
+				LoadedEntity row = readForWrite(rows, entity);
+				if (row != null && attributes.stream()
+					.anyMatch((i) -> loaded.differsFrom(row, i) && (reload.hasFormerValue(row, i)
+							|| (byLockedCode && (state == null || row.lacksValue(i, state[i])))))) {
+					throw new OutdatedEntityException(entity,
+							("was reloaded as soon as lock %s was acquired, but the transaction finds other values in its "
+									+ "row. The reload may have run before the tenant was set, or the row has changed "
+									+ "since. Find the entity by its id inside the lock and the transaction before you "
+									+ "change it, or set 'distributed-lock.transaction.reload-entities' to false.")
+								.formatted(reload.code().call().describe()));
+				}
+			}
+		}
+		if (reload.confirm(attributes)) {
+			entity.confirmed();
+		}
 	}
 
 	/**
@@ -100,11 +135,25 @@ final class LostUpdateGuard {
 			return false;
 		}
 		try (StoredRows rows = new StoredRows(this.session)) {
-			LoadedEntity row = rows.read(type, entity.entry().getId(),
-					this.session.isTransactionInProgress() ? LockMode.PESSIMISTIC_WRITE : LockMode.NONE);
-			// Hibernate itself fails if the row is gone
-			return row != null && entity.inspect().wouldUndoChangeIn(row, partial ? state : null);
+			LoadedEntity row = readForWrite(rows, entity);
+			if (row != null) {
+				return entity.inspect().wouldUndoChangeIn(row, partial ? state : null);
+			}
+			// Hibernate itself fails if the row is gone. But it updates a row that a
+			// restriction or a filter only hides, such as one that is marked as deleted.
+			Object id = entity.entry().getId();
+			Object[] hidden = (state != null) ? rows.readUnrestricted(type, id) : null;
+			// If a plain read still finds the row, it has been hidden since the snapshot
+			// of the transaction began, and its changes cannot be read
+			return state != null && hidden != null
+					&& (entity.inspect().wouldUndoChangeInHiddenRow(hidden, state, partial)
+							|| (!partial && rows.read(type, id, LockMode.NONE) != null));
 		}
+	}
+
+	private @Nullable LoadedEntity readForWrite(StoredRows rows, TrackedEntity entity) {
+		return rows.read(entity.type(), entity.entry().getId(),
+				this.session.isTransactionInProgress() ? LockMode.PESSIMISTIC_WRITE : LockMode.NONE);
 	}
 
 	@SuppressWarnings("removal")

@@ -9,8 +9,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
-import org.hibernate.CacheMode;
-import org.hibernate.FlushMode;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
@@ -58,9 +56,10 @@ final class Refresher {
 		List<TrackedEntity> due = new ArrayList<>();
 		for (TrackedEntity entity : NamedEntities.of(call, this.entities)) {
 			boolean fromThisConnection = connected
-					&& (!this.session.isTransactionInProgress() || entity.lockMode() != LockMode.NONE);
-			if (entity.canBeNewerFor(code) && inspectAndReport(entity, code).isReloadable() && !code.hasSnapshot()
-					&& (!routed || fromThisConnection) && !entity.isVersioned() && !entity.entry().isReadOnly()) {
+					&& (!this.session.isTransactionInProgress() || isFromThisTransaction(entity));
+			if (entity.isOlderThan(code) && entity.canBeNewerFor(code) && inspectAndReport(entity, code).isReloadable()
+					&& !code.hasSnapshot() && (!routed || fromThisConnection) && !entity.isVersioned()
+					&& !entity.entry().isReadOnly()) {
 				due.add(entity);
 			}
 		}
@@ -76,6 +75,10 @@ final class Refresher {
 				connection.manualDisconnect();
 			}
 		}
+	}
+
+	private boolean isFromThisTransaction(TrackedEntity entity) {
+		return this.session.isTransactionInProgress() && entity.lockMode() != LockMode.NONE;
 	}
 
 	/**
@@ -109,7 +112,7 @@ final class Refresher {
 		// because the LostUpdateGuard checks them.
 		entity.noteChanges(code);
 		LoadedEntity loaded = entity.inspect();
-		if (entity.changedBlindlyBy() != null || entity.lockMode() == LockMode.WRITE
+		if (!entity.isOlderThan(code) || entity.changedBlindlyBy() != null || entity.lockMode() == LockMode.WRITE
 				|| code.call().isUnderOtherLock()) {
 			return loaded;
 		}
@@ -173,7 +176,7 @@ final class Refresher {
 			finally {
 				current.keySet().forEach(TrackedEntity::managedAnew);
 			}
-			current.forEach((entity, before) -> entity.reloaded(before, code, this.entities.now()));
+			current.forEach((entity, before) -> noteReload(entity, before, reason, code));
 			if (anyChanged) {
 				LoadedEntity.rehashSets(this.session);
 			}
@@ -182,12 +185,18 @@ final class Refresher {
 				(entity, problem) -> report(code, reason != Reason.ELEMENT || !entity.lacksVersionColumn(), problem));
 	}
 
+	private void noteReload(TrackedEntity entity, LoadedEntity before, Reason reason, LockedCode code) {
+		if (reason == Reason.NAMED && !isFromThisTransaction(entity)) {
+			entity.reloadedEarly(before, code);
+		}
+		else if (this.session.isTransactionInProgress() && !entity.keepsRow(before)) {
+			entity.confirmed();
+		}
+		entity.reloaded(before, code, this.entities.now());
+	}
+
 	private void whileActive(Runnable action) {
-		CacheMode cacheMode = this.session.getCacheMode();
-		FlushMode flushMode = this.session.getHibernateFlushMode();
-		// Bypass the second-level cache, which may be as old as the context
-		this.session.setCacheMode(CacheMode.IGNORE);
-		this.session.setHibernateFlushMode(FlushMode.MANUAL);
+		SessionModes modes = SessionModes.suspend(this.session);
 		this.active = true;
 		try {
 			action.run();
@@ -200,8 +209,7 @@ final class Refresher {
 		}
 		finally {
 			this.active = false;
-			this.session.setCacheMode(cacheMode);
-			this.session.setHibernateFlushMode(flushMode);
+			modes.restore();
 		}
 	}
 
@@ -262,7 +270,7 @@ final class Refresher {
 			entity.managedAnew();
 		}
 		if (!found && reason == Reason.READ) {
-			before.hide(this.deleted);
+			entity.hide(before, this.deleted);
 		}
 		return found;
 	}

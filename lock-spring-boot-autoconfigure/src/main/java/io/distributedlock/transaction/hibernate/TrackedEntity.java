@@ -70,6 +70,13 @@ final class TrackedEntity {
 
 	private List<ReplacedValue> replaced = List.of();
 
+	private @Nullable UnconfirmedReload unconfirmed;
+
+	/**
+	 * Whether a reload has not found its row, which may still exist behind a restriction.
+	 */
+	private boolean hidden;
+
 	TrackedEntity(SessionImplementor session, Object instance, EntityEntry entry, long readAt) {
 		this.session = session;
 		this.instance = instance;
@@ -137,15 +144,16 @@ final class TrackedEntity {
 	}
 
 	/**
-	 * Return whether the entity is older than the locks of some code, and a plain query
-	 * may return newer data. That is not so if the entity was read from the current
-	 * snapshot, or with a locking read that has seen past it. An entity with an
-	 * optimistic lock mode is left out, because the check at the commit must see its
-	 * version as it was.
+	 * Return whether the entity is older than the locks of some code, or has an
+	 * {@link UnconfirmedReload}, and a plain query may return newer data. That is not so
+	 * if the entity was read from the current snapshot, or with a locking read that has
+	 * seen past it. An entity with an optimistic lock mode is left out, because the check
+	 * at the commit must see its version as it was.
 	 */
 	boolean canBeNewerFor(LockedCode code) {
 		LockMode mode = lockMode();
-		return isOlderThan(code) && (!code.hasSnapshot() || mode == LockMode.NONE) && mode != LockMode.OPTIMISTIC
+		boolean due = isOlderThan(code) || (this.unconfirmed != null && this.session.isTransactionInProgress());
+		return due && (!code.hasSnapshot() || mode == LockMode.NONE) && mode != LockMode.OPTIMISTIC
 				&& mode != LockMode.OPTIMISTIC_FORCE_INCREMENT;
 	}
 
@@ -232,7 +240,9 @@ final class TrackedEntity {
 	}
 
 	private void updatePending() {
-		this.pending = hasRow() && inspect().hasChanges();
+		boolean writable = hasRow()
+				|| (this.hidden && has(this.session.getPersistenceContextInternal().getEntry(this.instance)));
+		this.pending = writable && inspect().hasChanges();
 		if (!this.pending) {
 			this.changedBlindlyBy = null;
 			this.changedAfterUndoBy = null;
@@ -266,6 +276,44 @@ final class TrackedEntity {
 	 */
 	@Nullable LockedCall versionHiddenBy() {
 		return (this.changedByCaller && this.versionSeenBy != null) ? this.versionSeenBy.call() : null;
+	}
+
+	/**
+	 * Return whether the given locked code, or that of a later lock, has changed or
+	 * removed the entity.
+	 */
+	boolean wasChangedSince(LockedCode code) {
+		return this.changedAt >= code.lockedAt();
+	}
+
+	@Nullable UnconfirmedReload unconfirmedReload() {
+		return this.unconfirmed;
+	}
+
+	/**
+	 * Note that the entity was reloaded before its transaction could set a tenant.
+	 * @param before the entity as it was
+	 */
+	void reloadedEarly(LoadedEntity before, LockedCode code) {
+		if (this.unconfirmed == null) {
+			this.unconfirmed = new UnconfirmedReload(code);
+		}
+		this.unconfirmed.add(before, inspect());
+	}
+
+	/**
+	 * Note that a transaction has found the entity's values in its row.
+	 */
+	void confirmed() {
+		this.unconfirmed = null;
+	}
+
+	/**
+	 * Hide the entity, because a reload has not found its row.
+	 */
+	void hide(LoadedEntity loaded, DeletedEntities deleted) {
+		loaded.hide(deleted);
+		this.hidden = true;
 	}
 
 	List<ReplacedValue> replacedValues() {
@@ -323,7 +371,7 @@ final class TrackedEntity {
 		}
 		long dirty = before.countDirtyCollections();
 		code.giveBackAtEnd((returned) -> {
-			if (!hasRow() || returned.test(this.instance) || this.changedAt >= code.lockedAt()
+			if (!hasRow() || returned.test(this.instance) || wasChangedSince(code)
 					|| inspect().countDirtyCollections() > dirty) {
 				return;
 			}
