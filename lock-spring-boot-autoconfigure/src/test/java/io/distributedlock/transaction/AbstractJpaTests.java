@@ -27,6 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.aop.target.HotSwappableTargetSource;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -39,6 +40,7 @@ import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.ClassUtils;
 
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
@@ -55,10 +57,15 @@ abstract class AbstractJpaTests {
 
 	static final HikariDataSource POOL = pool();
 
-	static final EntityManagerFactory FACTORY = factory("create",
-			Stream.of(Baskets.class, Columns.class, Courses.class, Teams.class)
-				.flatMap((fixture) -> Stream.of(fixture.getDeclaredClasses()))
-				.toArray(Class<?>[]::new));
+	static final Class<?>[] TYPES = Stream.of(Baskets.class, Clubs.class, Columns.class, Courses.class, Teams.class)
+		.flatMap((fixture) -> Stream.of(fixture.getDeclaredClasses()))
+		.toArray(Class<?>[]::new);
+
+	private static final EntityManagerFactory PLAIN = factory("create", TYPES);
+
+	private static final HotSwappableTargetSource CURRENT = new HotSwappableTargetSource(PLAIN);
+
+	static final EntityManagerFactory FACTORY = proxyOfCurrentFactory();
 
 	final EntityManager entities = SharedEntityManagerCreator.createSharedEntityManager(FACTORY);
 
@@ -72,7 +79,25 @@ abstract class AbstractJpaTests {
 		return pool;
 	}
 
+	private static EntityManagerFactory proxyOfCurrentFactory() {
+		ProxyFactory proxy = new ProxyFactory(ClassUtils.getAllInterfaces(PLAIN));
+		proxy.setTargetSource(CURRENT);
+		return (EntityManagerFactory) proxy.getProxy();
+	}
+
+	/**
+	 * Let the further tests use another factory, and return the former one. The other
+	 * holder of {@link #commit} shares the cache of any factory but the first.
+	 */
+	static EntityManagerFactory swapFactory(EntityManagerFactory other) {
+		return (EntityManagerFactory) CURRENT.swap(other);
+	}
+
 	static EntityManagerFactory factory(String schema, Class<?>... types) {
+		return factory(schema, Map.of(), types);
+	}
+
+	static EntityManagerFactory factory(String schema, Map<String, ?> properties, Class<?>... types) {
 		LocalContainerEntityManagerFactoryBean factory = new LocalContainerEntityManagerFactoryBean();
 		factory.setDataSource(POOL);
 		factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
@@ -82,6 +107,7 @@ abstract class AbstractJpaTests {
 				"hibernate.session.events.log", false, "hibernate.cache.region.factory_class",
 				new LocalSecondLevelCache(), "hibernate.session_factory.statement_inspector",
 				(StatementInspector) (sql) -> INSPECTOR.get().inspect(sql)));
+		factory.setJpaPropertyMap(properties);
 		factory.afterPropertiesSet();
 		return factory.getObject();
 	}
@@ -141,7 +167,11 @@ abstract class AbstractJpaTests {
 				insert into Rate (id, cents) values (1, 100);
 				insert into Price (id, cents) values (1, 100);
 				insert into Legacy (id, cents) values (1, 100)""");
-		FACTORY.getCache().evictAll();
+		clearCache();
+	}
+
+	private static void clearCache() {
+		FACTORY.unwrap(SessionFactory.class).getCache().evictAllRegions();
 	}
 
 	/**
@@ -153,6 +183,9 @@ abstract class AbstractJpaTests {
 		}
 		catch (SQLException ex) {
 			throw new IllegalStateException(ex);
+		}
+		if (CURRENT.getTarget() != PLAIN) {
+			clearCache();
 		}
 	}
 

@@ -2,6 +2,7 @@ package io.distributedlock.transaction;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 
 import org.hibernate.boot.spi.SessionFactoryOptions;
 import org.hibernate.cache.cfg.spi.DomainDataRegionBuildingContext;
@@ -12,10 +13,16 @@ import org.hibernate.cache.spi.support.StorageAccess;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SharedSessionContractImplementor;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 /**
- * A second-level cache that does not see the writes of other instances.
+ * A second-level cache that does not see the writes of other instances. It fails a test
+ * in which a reload or the guard reads or fills it.
  */
 class LocalSecondLevelCache extends RegionFactoryTemplate {
+
+	private static final Set<String> READERS = Set.of("io.distributedlock.transaction.hibernate.Refresher",
+			"io.distributedlock.transaction.hibernate.LostUpdateGuard");
 
 	@Override
 	protected DomainDataStorageAccess createDomainDataStorageAccess(DomainDataRegionConfig region,
@@ -45,12 +52,25 @@ class LocalSecondLevelCache extends RegionFactoryTemplate {
 
 		@Override
 		public Object getFromCache(Object key, SharedSessionContractImplementor session) {
+			refuseLibrary(key);
 			return this.values.get(key);
 		}
 
 		@Override
 		public void putIntoCache(Object key, Object value, SharedSessionContractImplementor session) {
+			refuseLibrary(key);
 			this.values.put(key, value);
+		}
+
+		/**
+		 * Hibernate caches natural ids in every cache mode, so they are left out.
+		 */
+		private static void refuseLibrary(Object key) {
+			boolean byLibrary = StackWalker.getInstance()
+				.walk((frames) -> frames.anyMatch((frame) -> READERS.contains(frame.getClassName())));
+			assertThat(byLibrary && !key.getClass().getSimpleName().contains("NaturalId"))
+				.as("the library uses the cache for %s", key)
+				.isFalse();
 		}
 
 		@Override

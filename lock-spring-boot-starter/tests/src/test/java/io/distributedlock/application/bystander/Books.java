@@ -30,6 +30,7 @@ import jakarta.persistence.Version;
 import org.hibernate.Hibernate;
 import org.hibernate.annotations.Immutable;
 import org.hibernate.annotations.JdbcTypeCode;
+import org.hibernate.annotations.SQLRestriction;
 import org.hibernate.annotations.Subselect;
 import org.hibernate.annotations.TimeZoneStorage;
 import org.hibernate.annotations.TimeZoneStorageType;
@@ -265,6 +266,19 @@ final class Books {
 		long id;
 
 		long total;
+
+	}
+
+	@Entity(name = "card")
+	@SQLRestriction("deleted = false")
+	static class Card {
+
+		@Id
+		long id;
+
+		int uses;
+
+		boolean deleted;
 
 	}
 

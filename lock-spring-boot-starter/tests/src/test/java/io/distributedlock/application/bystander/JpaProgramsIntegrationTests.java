@@ -17,6 +17,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.application.bystander.Books.Account;
 import io.distributedlock.application.bystander.Books.Bill;
 import io.distributedlock.application.bystander.Books.Booking;
+import io.distributedlock.application.bystander.Books.Card;
 import io.distributedlock.application.bystander.Books.Customer;
 import io.distributedlock.application.bystander.Books.Fee;
 import io.distributedlock.application.bystander.Books.Fine;
@@ -262,6 +263,21 @@ class JpaProgramsIntegrationTests {
 				this.bank.counter.serve(0, "nothing", () -> account().balance++);
 			}));
 		assertThat(balance()).isEqualTo(50);
+	}
+
+	@ParameterizedTest
+	@ValueSource(ints = { READ_COMMITTED, TransactionDefinition.ISOLATION_REPEATABLE_READ })
+	@Tag("hibernate")
+	void cardThatIsMarkedAsDeletedDoesNotReturn(int isolation) {
+		this.bank.database.batchUpdate("delete from card", "insert into card (id, uses, deleted) values (1, 0, false)");
+		assertThatExceptionOfType(
+				(isolation == READ_COMMITTED) ? OptimisticLockingFailureException.class : snapshotFailure())
+			.isThrownBy(() -> this.bank.inTransaction(isolation, () -> {
+				Card card = this.bank.entities.find(Card.class, 1L);
+				this.bank.database.update("update card set deleted = true");
+				this.bank.counter.serve(0, "nothing", () -> card.uses++);
+			}));
+		assertThat(this.bank.database.queryForObject("select deleted from card", Boolean.class)).isTrue();
 	}
 
 	Class<? extends DataAccessException> snapshotFailure() {

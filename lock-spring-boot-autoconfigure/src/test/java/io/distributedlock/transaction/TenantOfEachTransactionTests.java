@@ -1,0 +1,348 @@
+package io.distributedlock.transaction;
+
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+
+import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.Baskets.Item;
+import io.distributedlock.transaction.Baskets.Receipt;
+import io.distributedlock.transaction.Clubs.Locker;
+import io.distributedlock.transaction.Clubs.Trophy;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.dao.DataRetrievalFailureException;
+import org.springframework.dao.OptimisticLockingFailureException;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+/**
+ * Tests for a request with open-in-view whose transactions each set their tenant, so that
+ * a named entity is reloaded without it. H2 has no such setting, so the statements that
+ * run without a tenant are rewritten.
+ */
+@Tag("internals")
+class TenantOfEachTransactionTests extends AbstractJpaTests {
+
+	private boolean tenantIsSet;
+
+	@BeforeEach
+	void createDefaultSchema() {
+		commit("create table DefaultItem as select id, 'theirs' sku, 7 stock from Item");
+	}
+
+	@AfterEach
+	void dropDefaultSchema() {
+		commit("drop table DefaultItem");
+	}
+
+	@Test
+	void findGetsTheRowOfTheTenant() {
+		besideDefaultSchema((item) -> named(() -> asTenant(() -> find().stock--)));
+		assertThat(row()).isEqualTo("sku-a1 99");
+	}
+
+	@Test
+	void queryGetsTheRowOfTheTenant() {
+		besideDefaultSchema((item) -> named(
+				() -> asTenant(() -> this.entities.createQuery("from Item", Item.class).getSingleResult().stock--)));
+		assertThat(row()).isEqualTo("sku-a1 99");
+	}
+
+	@Test
+	void findSeesAnotherWriterThoughTheDefaultSchemaHasTheOldValues() {
+		commit("update DefaultItem set sku = 'sku-a1', stock = 100");
+		besideDefaultSchema((item) -> {
+			commit("update Item set stock = 50");
+			named(() -> asTenant(() -> find().stock--));
+		});
+		assertThat(row()).isEqualTo("sku-a1 49");
+	}
+
+	@Test
+	void findGetsTheRowOfTheTenantIfTheTransactionBeganWithoutOne() {
+		besideDefaultSchema((item) -> inTransaction(() -> named(() -> {
+			this.tenantIsSet = true;
+			find().stock--;
+		})));
+		assertThat(row()).isEqualTo("sku-a1 99");
+	}
+
+	@Test
+	void writeWithoutAFindFails() {
+		assertFails((item) -> named(() -> asTenant(() -> item.stock--)));
+	}
+
+	@Test
+	void removalWithoutAFindFails() {
+		assertThatExceptionOfType(RuntimeException.class)
+			.isThrownBy(() -> besideDefaultSchema((item) -> named(() -> asTenant(() -> this.entities.remove(item)))))
+			.withMessageContaining("tenant");
+		assertThat(row()).isEqualTo("sku-a1 100");
+	}
+
+	@Test
+	void writeFailsAfterASecondReloadHasConfirmedTheFirst() {
+		assertFails((item) -> {
+			named(() -> assertThat(item.stock).isEqualTo(7));
+			named(() -> asTenant(() -> item.stock--));
+		});
+	}
+
+	@Test
+	void writeFailsAfterAFindOutsideTheTransaction() {
+		assertFails((item) -> named(() -> inLock(() -> {
+			find();
+			asTenant(() -> item.stock--);
+		})));
+	}
+
+	@Test
+	void writeFailsIfTheTenantsRowHasTheNewValueByChance() {
+		commit("update DefaultItem set sku = 'sku-a1', stock = 101");
+		assertFails((item) -> named(() -> asTenant(() -> item.stock--)));
+	}
+
+	@Test
+	void writeFailsIfAnotherWriterHasChangedTheOnlyColumnThatDiffers() {
+		commit("update DefaultItem set sku = 'sku-a1'");
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> besideDefaultSchema((item) -> {
+				commit("update Item set stock = 50");
+				named(() -> asTenant(() -> item.stock--));
+			}));
+		assertThat(row()).isEqualTo("sku-a1 50");
+	}
+
+	@Test
+	void writeOfTheCallerAfterTheLockFails() {
+		assertFails((item) -> {
+			named(() -> assertThat(item.stock).isEqualTo(7));
+			asTenant(() -> item.sku = "new");
+		});
+	}
+
+	@Test
+	void callerCanRemoveTheEntityAfterTheLock() {
+		besideDefaultSchema((item) -> {
+			named(() -> assertThat(item.stock).isEqualTo(7));
+			asTenant(() -> this.entities.remove(item));
+		});
+		assertThat(column("select id from Item")).isEmpty();
+	}
+
+	@Test
+	void writeCostsAReadOnlyIfTheReloadHasChangedValues() {
+		inRequest(UnaryOperator.identity(), (item) -> {
+			named(() -> assertThat(queriesOf(() -> asTenant(() -> item.stock--))).isOne());
+			commit("update Item set stock = 50");
+			named(() -> {
+				assertThat(queriesOf(() -> asTenant(() -> item.stock--))).isEqualTo(2);
+				assertThat(queriesOf(() -> asTenant(() -> find().stock--))).isOne();
+			});
+		});
+		assertThat(row()).isEqualTo("sku-a1 48");
+	}
+
+	@Test
+	void onlyTheFirstFindInATransactionReloadsAgain() {
+		inRequest(UnaryOperator.identity(), (item) -> named(() -> {
+			assertThat(queriesOf(this::find)).isZero();
+			asTenant(() -> {
+				assertThat(queriesOf(() -> named(() -> item.stock++))).isZero();
+				item.stock--;
+				assertThat(List.of(queriesOf(this::find), queriesOf(this::find))).containsExactly(1L, 0L);
+			});
+		}));
+	}
+
+	@Test
+	void findKeepsAChangeOfTheLockedCodeWithoutAWarning(CapturedOutput output) {
+		inRequest(UnaryOperator.identity(), (item) -> named(() -> asTenant(() -> {
+			item.stock--;
+			find().stock--;
+		})));
+		assertThat(row()).isEqualTo("sku-a1 98");
+		assertThat(output).doesNotContain(WARNING);
+	}
+
+	@Test
+	void bulkUpdatesOfTheLockedCodeDoNotFailItsWrite() {
+		inRequest(UnaryOperator.identity(), (item) -> {
+			commit("update Item set stock = 50");
+			named(() -> asTenant(() -> {
+				this.entities.createQuery("update Item set stock = stock - 1, sku = 'claimed'").executeUpdate();
+				item.stock--;
+				item.sku = "sold";
+			}));
+		});
+		assertThat(row()).isEqualTo("sold 49");
+	}
+
+	@Test
+	void callerCanOverwriteAnotherWriterAfterTheLock() {
+		inRequest(UnaryOperator.identity(), (item) -> {
+			commit("update Item set stock = 50");
+			named(() -> assertThat(item.stock).isEqualTo(50));
+			commit("update Item set stock = 40");
+			asTenant(() -> item.stock = 500);
+		});
+		assertThat(row()).isEqualTo("sku-a1 500");
+	}
+
+	@Test
+	void eachColumnOfADynamicUpdateIsCheckedWhenItIsWritten() {
+		commit("merge into Locker (id, uses, rent, deleted) values (1, 0, 10, false)");
+		inView(FACTORY, (view) -> {
+			Locker locker = view.find(Locker.class, 1L);
+			commit("update Locker set uses = 1, rent = 20");
+			this.locks.execute(LockSpec.of("locker", 1), (lease) -> {
+				commit("update Locker set rent = 10");
+				inTransaction(() -> locker.uses++);
+				return assertConflictIn(() -> locker.rent++);
+			});
+		});
+		assertThat(column("select uses || ' ' || rent from Locker")).containsExactly("2 10");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "42P01", "42501", "42704", "22P02", "28000", "3F000", "55000", "P0001", "TN001" })
+	void refusedEntityStaysOldUntilItIsFound(String state) {
+		readOnceWithoutATenant();
+		inRequest(failingWith(state), (item) -> {
+			commit("update Item set stock = 50");
+			named(() -> {
+				assertThat(item.stock).isEqualTo(100);
+				asTenant(() -> find().stock--);
+			});
+		});
+		assertThat(row()).isEqualTo("sku-a1 49");
+	}
+
+	@Test
+	void guardChecksARefusedEntity() {
+		readOnceWithoutATenant();
+		inRequest(failingWith("P0001"), (item) -> {
+			named(() -> asTenant(() -> item.stock--));
+			commit("update Item set stock = 50");
+			named(() -> assertConflictIn(() -> {
+				this.tenantIsSet = true;
+				item.stock--;
+			}));
+		});
+		assertThat(row()).isEqualTo("sku-a1 50");
+	}
+
+	@Test
+	void typeThatHasBeenReadableIsTriedAgainAfterARefusal() {
+		readOnceWithoutATenant();
+		inRequest(failingWith("22P02"), (item) -> named(() -> assertThat(item.stock).isEqualTo(100)));
+		besideDefaultSchema((item) -> named(() -> assertThat(item.stock).isEqualTo(7)));
+	}
+
+	@Test
+	void refusalIsRememberedOnlyOutsideATransactionAndAnIncidentNotAtAll() {
+		commit("merge into Trophy (id, wins) values (1, 0)");
+		Runnable lock = () -> this.locks.acquire(LockSpec.of("trophy", 1)).release();
+		for (String incident : List.of("08006", "57P01", "57014", "40P01", "53200", "55P03", "HYT00")) {
+			withoutTenant(failingWith(incident));
+			inView(FACTORY, (view) -> {
+				asTenant(() -> view.find(Trophy.class, 1L));
+				assertThatExceptionOfType(DataRetrievalFailureException.class).as(incident).isThrownBy(lock::run);
+			});
+		}
+		withoutTenant(failingWith("42P01"));
+		inView(FACTORY, (view) -> {
+			asTenant(() -> view.find(Trophy.class, 1L));
+			commit("update Trophy set wins = 5");
+			lock.run();
+			assertThat(queriesOf(lock)).isZero();
+			asTenant(() -> inLock(() -> view.find(Trophy.class, 1L).wins++));
+		});
+		assertThat(column("select wins from Trophy")).containsExactly("6");
+	}
+
+	@Test
+	void findRestoresAReferenceToARowThatOnlyTheTenantSees() {
+		commit("insert into Receipt (id, basket_id) values (1, 1)");
+		inView(FACTORY, (view) -> {
+			Receipt receipt = view.find(Receipt.class, 1L);
+			withoutTenant((sql) -> sql.replace(" Basket ", " (select * from Basket where id < 0) "));
+			this.locks.execute(LockSpec.of("receipt", 1), (lease) -> {
+				asTenant(() -> view.find(Receipt.class, 1L));
+				return "done";
+			});
+			assertThat(receipt.basket.total).isEqualTo(100);
+		});
+	}
+
+	private void assertFails(Consumer<Item> request) {
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> besideDefaultSchema(request))
+			.withMessageContainingAll("Baskets$Item", "item::1", "tenant", "Find the entity by its id");
+		assertThat(row()).isEqualTo("sku-a1 100");
+	}
+
+	/**
+	 * Keep a refusal from being remembered, because other tests share the factory.
+	 */
+	private void readOnceWithoutATenant() {
+		inRequest(UnaryOperator.identity(), (item) -> this.locks.acquire(LockSpec.of("item", 1)).release());
+	}
+
+	private static UnaryOperator<String> failingWith(String state) {
+		return (sql) -> sql + " and signal('%s', 'No tenant') is null".formatted(state);
+	}
+
+	private void besideDefaultSchema(Consumer<Item> request) {
+		inRequest((sql) -> sql.replace(" Item ", " DefaultItem "), request);
+	}
+
+	/**
+	 * Run a request that begins by reading the item in a transaction.
+	 */
+	private void inRequest(UnaryOperator<String> withoutTenant, Consumer<Item> request) {
+		withoutTenant(withoutTenant);
+		inView(FACTORY, (view) -> {
+			asTenant(this::find);
+			request.accept(find());
+		});
+	}
+
+	private void withoutTenant(UnaryOperator<String> rewrite) {
+		beforeEachStatement((sql) -> this.tenantIsSet ? sql : rewrite.apply(sql));
+	}
+
+	private void asTenant(Runnable code) {
+		this.tenantIsSet = true;
+		try {
+			inTransaction(code);
+		}
+		finally {
+			this.tenantIsSet = false;
+		}
+	}
+
+	private void named(Runnable code) {
+		this.locks.execute(LockSpec.of("item", 1), (lease) -> {
+			code.run();
+			return "done";
+		});
+	}
+
+	private Item find() {
+		return this.entities.find(Item.class, 1L);
+	}
+
+	private static String row() {
+		return column("select sku || ' ' || stock from Item").get(0);
+	}
+
+}
