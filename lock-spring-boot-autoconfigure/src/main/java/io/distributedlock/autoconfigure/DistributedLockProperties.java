@@ -480,10 +480,12 @@ public class DistributedLockProperties {
 
 		/**
 		 * Whether to prevent or end stalls in which the waiters of a lock have all
-		 * connections of a HikariCP pool. Even without this guard, a request under
-		 * open-in-view that got its connection inside one lock returns it before it waits
-		 * for the next lock. It does not do so with a routing data source, whose next
-		 * connection could lead to another database.
+		 * connections of a HikariCP pool. To end a stall, the guard may take back the
+		 * idle connection of a request under open-in-view. Without this guard, such a
+		 * request returns its connection before each further lock, if it got it in or
+		 * after its first lock, "reload-entities" is true, and the data source does not
+		 * route. In both cases, its next connection may have another request's schema,
+		 * role or variables.
 		 */
 		private boolean poolGuard = true;
 

@@ -259,6 +259,14 @@ public final class PoolStalls implements WaitWatcher {
 		}
 		catch (RuntimeException ex) {
 			fail(victim, ex);
+			return;
+		}
+		if (this.warnings.isFirst("returned connection")) {
+			logger.warn("The pool guard has taken back the idle connection of a waiting request, to end a stall of "
+					+ "the pool. The request goes on with a connection that others may have used. This matters only if "
+					+ "requests keep state in the database session, as open-in-view allows. A request that sets its "
+					+ "schema, role or variables only once can then read and write another tenant's data. Set them "
+					+ "whenever a connection is taken, in a DataSource around the pool. See docs/deadlocks.md.");
 		}
 	}
 

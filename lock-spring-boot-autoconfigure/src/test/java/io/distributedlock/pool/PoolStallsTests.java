@@ -1,8 +1,11 @@
 package io.distributedlock.pool;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
 
 import io.distributedlock.ConnectionPoolStallException;
 import io.distributedlock.LockLease;
@@ -12,10 +15,13 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.TransactionHooks;
 import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.testsupport.OwnLog;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
@@ -31,12 +37,17 @@ class PoolStallsTests {
 
 	private static final LockSpec LOCK = LockSpec.of("stock").withWaitTime(Duration.ofMinutes(1));
 
+	@RegisterExtension
+	private final OwnLog log = new OwnLog();
+
 	@AutoClose("stop")
 	private final LockTemplate locks = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
 
-	private final FutureTask<ReleaseOutcome> call = new FutureTask<>(() -> this.locks.acquire(LOCK).release());
+	private final ConnectionPool pool = mock();
 
-	private final Thread waiter = new Thread(this.call);
+	private FutureTask<ReleaseOutcome> call;
+
+	private Thread waiter;
 
 	@Test
 	void waiterReturnsItsConnectionOnItsOwnThreadAndKeepsWaiting() throws Exception {
@@ -45,6 +56,9 @@ class PoolStallsTests {
 			assertThat(returnedBy.get()).isSameAs(this.waiter);
 		}
 		assertThat(this.call.get()).isEqualTo(ReleaseOutcome.RELEASED);
+		assertThat(warningsOfReturn()).singleElement()
+			.asString()
+			.contains("open-in-view", "another tenant's", "whenever a connection is taken");
 	}
 
 	@Test
@@ -58,16 +72,61 @@ class PoolStallsTests {
 				.isInstanceOf(ConnectionPoolStallException.class)
 				.satisfies((stall) -> assertThat(stall).hasSuppressedException(failure));
 		}
+		assertThat(warningsOfReturn()).isEmpty();
+	}
+
+	@Test
+	@Tag("full")
+	void furtherReturnedConnectionsCauseNoWarning() throws Exception {
+		Semaphore returned = new Semaphore(0);
+		stallPool(returned::release);
+		for (int i = 0; i < 2; i++) {
+			try (LockLease lease = holdWhileAnotherWaits()) {
+				returned.acquire();
+			}
+			this.call.get();
+		}
+		this.locks.stop();
+		assertThat(warningsOfReturn()).hasSize(1);
+	}
+
+	@Test
+	@Tag("full")
+	void waiterThatKeepsItsConnectionCausesNoWarning() throws Exception {
+		CountDownLatch looked = new CountDownLatch(1);
+		stallPool(mock(Runnable.class));
+		given(this.pool.isUsedUpBy(1)).will((invocation) -> {
+			looked.countDown();
+			return false;
+		});
+		try (LockLease lease = holdWhileAnotherWaits()) {
+			looked.await();
+		}
+		this.call.get();
+		assertThat(warningsOfReturn()).isEmpty();
+	}
+
+	private List<String> warningsOfReturn() {
+		return this.log.warnings().stream().filter((warning) -> warning.contains("idle connection")).toList();
 	}
 
 	private LockLease stall(Runnable giveBack) {
-		ConnectionPool pool = mock();
-		given(pool.name()).willReturn("orders");
-		given(pool.isExhausted()).willReturn(true);
-		given(pool.isUsedUpBy(1)).willReturn(true);
-		given(pool.isAwaitedBy(Thread.currentThread())).willReturn(true);
-		this.locks.setTransactionHooks(new OneConnection(new HeldConnection(pool, 1, giveBack)));
+		stallPool(giveBack);
+		return holdWhileAnotherWaits();
+	}
+
+	private void stallPool(Runnable giveBack) {
+		given(this.pool.name()).willReturn("orders");
+		given(this.pool.isExhausted()).willReturn(true);
+		given(this.pool.isUsedUpBy(1)).willReturn(true);
+		given(this.pool.isAwaitedBy(Thread.currentThread())).willReturn(true);
+		this.locks.setTransactionHooks(new OneConnection(new HeldConnection(this.pool, 1, giveBack)));
+	}
+
+	private LockLease holdWhileAnotherWaits() {
 		LockLease lease = this.locks.acquire(LOCK);
+		this.call = new FutureTask<>(() -> this.locks.acquire(LOCK).release());
+		this.waiter = new Thread(this.call);
 		this.waiter.start();
 		return lease;
 	}
