@@ -45,6 +45,9 @@ import org.springframework.core.annotation.AliasFor;
  * <p>
  * These cases are rare:
  * <ul>
+ * <li>A {@code Trigger} must give the same times on all instances. With Spring's
+ * {@code PeriodicTrigger}, every instance runs the job, so give the task a fixed delay or
+ * rate instead.
  * <li>If several tasks in the registrar are lambdas of one class, an instance reports
  * their job as overdue only after it has seen the task call that job.
  * <li>If a job with a {@code Trigger} of the application hangs, it is reported as overdue

@@ -82,6 +82,8 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 
 	private final ClockChanges clockChanges = new ClockChanges();
 
+	private final PeriodicTriggers periodicTriggers = new PeriodicTriggers(this.warnings);
+
 	private final UnfinishedTasks unfinished = new UnfinishedTasks();
 
 	private final LateEnds lateEnds = new LateEnds(this::nanoTime);
@@ -219,6 +221,9 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 				onStoreFailure);
 		if (task != null) {
 			this.unfinished.called(task, run);
+			// A job without a record is not checked, as a fixed rate or delay would not
+			// help it
+			this.periodicTriggers.check(task, job, spec);
 		}
 		if (run.history().called(run.firing()) && this.warnings.isFirst("tasks " + spec.name())) {
 			logger.warn(("Two tasks of this instance call job '%s' for the same due time, so one of them is skipped. "

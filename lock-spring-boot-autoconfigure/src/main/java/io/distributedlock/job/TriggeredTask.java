@@ -1,5 +1,6 @@
 package io.distributedlock.job;
 
+import java.lang.reflect.Method;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,6 +23,7 @@ import org.springframework.scheduling.TriggerContext;
 import org.springframework.scheduling.support.CronTrigger;
 import org.springframework.scheduling.support.PeriodicTrigger;
 import org.springframework.scheduling.support.SimpleTriggerContext;
+import org.springframework.util.ClassUtils;
 
 /**
  * A task with a {@link Trigger}, and the latest due times that the trigger has planned.
@@ -96,6 +98,19 @@ final class TriggeredTask extends PlannedTask {
 		if (isPlainCron() && !this.cronChecked.getAndSet(true)) {
 			this.clock.thenAccept((known) -> check.accept((CronTrigger) this.trigger, known));
 		}
+	}
+
+	/**
+	 * Return the trigger if Spring's {@link PeriodicTrigger} computes its times, or else
+	 * null. A subclass with times of its own may give the same ones on all instances.
+	 */
+	@Nullable PeriodicTrigger periodicTrigger() {
+		if (!(this.trigger instanceof PeriodicTrigger periodic)) {
+			return null;
+		}
+		// A native image may hide the method
+		Method times = ClassUtils.getMethodIfAvailable(periodic.getClass(), "nextExecution", TriggerContext.class);
+		return (times == null || times.getDeclaringClass() == PeriodicTrigger.class) ? periodic : null;
 	}
 
 	private @Nullable Instant plan(TriggerContext context) {

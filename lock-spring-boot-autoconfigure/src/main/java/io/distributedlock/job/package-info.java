@@ -59,9 +59,9 @@
  * futures, which may complete on a thread of the store. Asking a scheduler about a task
  * can block, so neither those threads nor the {@code LockTimer} should do that.
  * <p>
- * {@code UnknownSchedules} handles calls whose due time is unknown, and
- * {@code ClockChanges} warns of daylight saving time. Only {@code DueTime} and
- * {@code JobStatus} are API.
+ * {@code UnknownSchedules} handles calls whose due time is unknown. {@code ClockChanges}
+ * warns of daylight saving time, and {@code PeriodicTriggers} of due times that differ on
+ * each instance. Only {@code DueTime} and {@code JobStatus} are API.
  */
 @NullMarked
 package io.distributedlock.job;
