@@ -33,7 +33,9 @@ import org.springframework.aot.hint.annotation.Reflective;
  * A method that returns a future or a publisher (of Reactor, RxJava, or another type that
  * Spring adapts) holds the lock until the future or publisher has ended. A suspending
  * function of Kotlin holds it until it returns. Each subscription to a publisher takes
- * the lock anew, without blocking the thread of the subscriber.
+ * the lock anew, without blocking the thread of the subscriber. A publisher's
+ * {@code doOnTerminate} and {@code doOnCancel} run under the lock, but its
+ * {@code doFinally} and {@code doAfterTerminate} can run after the release.
  * <p>
  * If an {@code @Async} method has returned a plain {@code Future}, interrupting its
  * thread does not release the lock, because the task behind that future is still running.

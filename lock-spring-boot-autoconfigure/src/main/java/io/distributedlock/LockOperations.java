@@ -23,9 +23,15 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * The asynchronous methods block no thread, and their leases belong to no thread: any
  * thread may release such a lease, no thread can enter it again, and it is renewed until
- * it is released. If a caller cancels or completes the future, the wait ends, and a lease
- * that was granted meanwhile is released. Dependent stages may block briefly, but must
- * not wait for a lock that another dependent stage releases.
+ * it is released. Dependent stages may block briefly, but must not wait for a lock that
+ * another dependent stage releases.
+ * <p>
+ * If a caller cancels or completes the future that {@link #acquireAsync},
+ * {@link #tryAcquireAsync} or {@link #acquireAllAsync} has returned, the wait ends, and a
+ * lease that was granted meanwhile is released. <b>Only that future counts.</b> If a
+ * dependent future times out or is cancelled, or {@code get} times out, the wait goes on.
+ * The code that would release the lease may then never run, and the lock stays taken.
+ * {@link #executeAsync} releases its lock in these cases, too.
  * <p>
  * All methods check their {@link LockSpec} first, and leave nothing behind if they throw
  * an exception.
@@ -73,6 +79,12 @@ public interface LockOperations {
 	/**
 	 * Acquire a lock without blocking, waiting at most the wait time of the
 	 * specification.
+	 * <p>
+	 * To give up the wait, cancel or complete the returned future itself. A timeout on a
+	 * dependent future, as in
+	 * {@code acquireAsync(spec).thenCompose(work).orTimeout(...)}, skips the stage that
+	 * would release the lease, so the lock stays taken. Prefer {@link #executeAsync},
+	 * which does not depend on your stages for the release.
 	 * @param spec the lock and its settings
 	 * @return the future lease, to be released by the caller. It fails with the
 	 * exceptions of {@link #acquire(LockSpec)}
@@ -81,7 +93,8 @@ public interface LockOperations {
 
 	/**
 	 * Acquire a lock like {@link #acquireAsync(LockSpec)}, but complete with empty if
-	 * another caller held it until the wait time was over.
+	 * another caller held it until the wait time was over. A timeout on a dependent
+	 * future can leave the lock taken here, too.
 	 * @param spec the lock and its settings
 	 * @return the future lease, to be released by the caller, or empty. It fails with the
 	 * exceptions of {@link #tryAcquire(LockSpec)}
@@ -138,6 +151,8 @@ public interface LockOperations {
 
 	/**
 	 * Acquire several locks like {@link #acquireAll(Collection)}, but without blocking.
+	 * As with {@link #acquireAsync(LockSpec)}, a timeout on a dependent future can leave
+	 * the locks taken.
 	 * @param specs the locks and their settings, at least one
 	 * @return the future leases, to be released by the caller. It fails with the
 	 * exceptions of {@link #acquireAll(Collection)}
