@@ -354,6 +354,8 @@ public @interface DistributedLock {
 	 * library warns once for each method. It does not see reads outside a transaction, in
 	 * one that is rolled back, or through a transaction manager that the fence leaves
 	 * out.
+	 * <li>The lock and the transaction must reach the same table. If a transaction
+	 * switches to another schema, its commit fails.
 	 * <li>If the database fails, the call gets a {@code DataAccessException}, and nothing
 	 * is committed.
 	 * <li>A holder that commits nothing for half of
