@@ -622,7 +622,8 @@ public class DistributedLockProperties {
 		 * Whether a write to a Redis cache under a lock is complete before the next
 		 * holder enters. A blocking method waits for the writes of its own thread. A
 		 * method that returns a future or a publisher keeps its lock until all writes
-		 * that the instance began meanwhile have ended.
+		 * that the instance began meanwhile have ended. This does not cover a cache
+		 * manager that is only kept in a Map, or that a bean creates later.
 		 */
 		private boolean awaitWrites = true;
 
