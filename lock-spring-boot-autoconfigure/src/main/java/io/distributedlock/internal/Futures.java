@@ -9,6 +9,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
@@ -47,6 +48,22 @@ public final class Futures {
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 			throw interrupted.apply(ex);
+		}
+	}
+
+	/**
+	 * Begin a step, and turn whatever it throws into the failure of its future. Thrown in
+	 * the callback of another stage, it would reach nobody.
+	 * @param <T> the type of the result
+	 * @param step begins the step
+	 * @return the future of the step
+	 */
+	public static <T> CompletableFuture<T> attempt(Supplier<? extends CompletionStage<T>> step) {
+		try {
+			return step.get().toCompletableFuture();
+		}
+		catch (Throwable ex) {
+			return CompletableFuture.failedFuture(ex);
 		}
 	}
 

@@ -130,12 +130,7 @@ final class PrimaryWatch {
 	void close() {
 		this.polling.cancel(false);
 		this.primary.cancel(false);
-		try {
-			this.client.shutdown();
-		}
-		catch (RuntimeException ex) {
-			logger.debug("The connections that watch the primary were not closed properly", ex);
-		}
+		Connections.shutDown(this.client);
 	}
 
 	private void poll() {

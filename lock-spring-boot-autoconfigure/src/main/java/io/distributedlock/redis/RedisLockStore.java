@@ -14,6 +14,7 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.redis.LockCommand.Action;
+import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.KeyScan;
 import io.distributedlock.redis.internal.LuaScript;
@@ -32,6 +33,7 @@ import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.store.StoreStatus;
 import io.lettuce.core.ScriptOutputType;
+import io.lettuce.core.resource.ClientResources;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -466,9 +468,31 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		RedisSession stopped = this.session;
 		this.session = null;
 		if (stopped != null) {
-			stopped.hints().close();
-			stopped.factory().destroy();
+			Connections.closeAll(() -> {
+				try {
+					stopped.hints().close();
+				}
+				finally {
+					stopped.factory().destroy();
+				}
+			}, this.connection.client().getShutdownQuietPeriod());
 		}
+	}
+
+	/**
+	 * Return whether the locks run on the threads of some client resources, which must
+	 * therefore outlast them.
+	 * @param resources the resources
+	 * @return whether they are those of the application's client, or share their threads
+	 * @hidden
+	 */
+	@InternalApi
+	public boolean runsOn(ClientResources resources) {
+		return this.connection.client()
+			.getClientResources()
+			.filter((own) -> own.eventExecutorGroup() == resources.eventExecutorGroup()
+					|| own.eventLoopGroupProvider() == resources.eventLoopGroupProvider())
+			.isPresent();
 	}
 
 	private RedisSession session() {

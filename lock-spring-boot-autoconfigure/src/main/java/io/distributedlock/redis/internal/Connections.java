@@ -4,16 +4,20 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.internal.DaemonThreads;
+import io.distributedlock.internal.Futures;
+import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.api.StatefulConnection;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
 /**
- * Closes connections.
+ * Closes connections and clients, without ever waiting for good.
  *
  * @since 0.1.0
  * @hidden
@@ -24,6 +28,8 @@ public final class Connections {
 	private static final Log logger = LogFactory.getLog(Connections.class);
 
 	private static final Duration PATIENCE = Duration.ofSeconds(1);
+
+	private static final Duration STOP_LIMIT = Duration.ofSeconds(3);
 
 	private Connections() {
 	}
@@ -43,13 +49,55 @@ public final class Connections {
 	 * @param connection the connection. Its threads must not include this one
 	 */
 	public static void closeFully(StatefulConnection<?, ?> connection) {
+		await(beginToClose(connection));
+	}
+
+	/**
+	 * Shut a client down, and wait for that for a moment. This method does not fail.
+	 * @param client the client
+	 */
+	public static void shutDown(AbstractRedisClient client) {
+		await(Futures.attempt(() -> client.shutdownAsync(0, PATIENCE.toNanos(), TimeUnit.NANOSECONDS)));
+	}
+
+	private static void await(CompletionStage<Void> closed) {
 		try {
-			beginToClose(connection).toCompletableFuture().get(PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
+			closed.toCompletableFuture().get(PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
 		}
 		catch (ExecutionException | TimeoutException ex) {
 			logger.debug("A connection was not closed in time", ex);
 		}
 		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+		}
+	}
+
+	/**
+	 * Close all clients of a store within one time limit. Lettuce and Spring Data wait
+	 * for the threads of a client without a limit, and partly ignore interrupts. Those
+	 * threads may be blocked or have ended, so a thread of its own does the waiting.
+	 * @param closing closes the clients. It is interrupted when the time is over, and
+	 * must then go on to close the remaining ones
+	 * @param quietPeriod how long the application wants the threads to stay idle before
+	 * they end, which extends the limit
+	 */
+	public static void closeAll(Runnable closing, Duration quietPeriod) {
+		Duration limit = STOP_LIMIT.plus(quietPeriod);
+		FutureTask<Boolean> task = new FutureTask<>(closing, true);
+		Thread thread = DaemonThreads.create("distributed-lock-close", task);
+		thread.start();
+		try {
+			task.get(limit.toNanos(), TimeUnit.NANOSECONDS);
+		}
+		catch (ExecutionException | TimeoutException ex) {
+			thread.interrupt();
+			logger.warn(("The connections for locks were not closed properly: %s. The shutdown goes on. "
+					+ "Do not block the threads of Lettuce, and let Spring end the ClientResources as a bean.")
+				.formatted((ex instanceof TimeoutException) ? "Lettuce took more than " + limit.toMillis() + " ms"
+						: Futures.unwrapAll(ex)));
+		}
+		catch (InterruptedException ex) {
+			thread.interrupt();
 			Thread.currentThread().interrupt();
 		}
 	}

@@ -20,6 +20,7 @@ import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.FixedPubSubNodes;
 import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.LockClientResources;
@@ -141,7 +142,7 @@ final class Quorum {
 	private PubSubNodes subscriber(Node node) {
 		RedisClient client = client(node.settings(), true);
 		return new FixedPubSubNodes(List.of(() -> client.connectPubSubAsync(StringCodec.UTF8, node.uri())),
-				() -> client.shutdown(0, 0, TimeUnit.SECONDS));
+				() -> Connections.shutDown(client));
 	}
 
 	private RedisClient client(NodeSettings node, boolean reconnects) {
@@ -421,8 +422,12 @@ final class Quorum {
 	}
 
 	void stop() {
-		this.subscriptions.forEach(HintSubscription::close);
 		this.timer.stop();
+		Connections.closeAll(this::closeClients, Duration.ZERO);
+	}
+
+	private void closeClients() {
+		this.subscriptions.forEach(HintSubscription::close);
 		CompletableFuture<Void> closed = Futures.allOf(this.nodes.stream().map(Node::close));
 		try {
 			closed.get(STOP_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
