@@ -12,8 +12,11 @@ import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.redis.RedisLockStore;
+import io.lettuce.core.resource.ClientResources;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
+import org.springframework.aop.scope.ScopedObject;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
@@ -29,6 +32,8 @@ import org.springframework.util.ObjectUtils;
  */
 final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextClosedEvent>, AopInfrastructureBean {
 
+	private static final String REDIS_STORE = "io.distributedlock.redis.RedisLockStore";
+
 	private static final String TEST_STORE = "io.distributedlock.test.TestLockStore";
 
 	/**
@@ -37,7 +42,7 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	 * their locks stop in their phase. The stores are listed by name, because Lettuce is
 	 * optional.
 	 */
-	private static final Set<String> INDEPENDENT_STORES = Set.of("io.distributedlock.redis.RedisLockStore",
+	private static final Set<String> INDEPENDENT_STORES = Set.of(REDIS_STORE,
 			"io.distributedlock.redis.redlock.RedlockLockStore", MemoryLockStore.class.getName(), TEST_STORE);
 
 	private final ConfigurableApplicationContext context;
@@ -98,6 +103,12 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	public void stop() {
 		this.running = false;
 		ConfigurableListableBeanFactory beans = this.context.getBeanFactory();
+		for (String name : this.destroyedLast) {
+			LockTemplate template = beans.getBean(name, LockTemplate.class);
+			if (REDIS_STORE.equals(storeType(template))) {
+				Lettuce.dependOnResources(name, template, beans);
+			}
+		}
 		// The jobs and the advisor outlast the locks, to report what the stop has given
 		// up
 		Set<String> needed = new HashSet<>();
@@ -133,6 +144,29 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	@Override
 	public int getPhase() {
 		return Integer.MIN_VALUE;
+	}
+
+	/**
+	 * The part that needs Lettuce, which is optional.
+	 */
+	private static final class Lettuce {
+
+		/**
+		 * Make the locks depend on the beans whose threads they use. Spring knows no such
+		 * dependency if the connection factory has a scope, or got its resources from an
+		 * {@code ObjectProvider}.
+		 */
+		static void dependOnResources(String name, LockTemplate template, ConfigurableListableBeanFactory beans) {
+			RedisLockStore store = (RedisLockStore) template.store();
+			for (String candidate : beans.getBeanNamesForType(ClientResources.class, false, false)) {
+				// Lazy and scoped resources are skipped, because a look would create them
+				if (beans.containsSingleton(candidate) && beans.getBean(candidate) instanceof ClientResources resources
+						&& !(resources instanceof ScopedObject) && store.runsOn(resources)) {
+					beans.registerDependentBean(candidate, name);
+				}
+			}
+		}
+
 	}
 
 }
