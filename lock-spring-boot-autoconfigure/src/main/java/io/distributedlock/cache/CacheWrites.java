@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
 
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
@@ -28,6 +29,10 @@ import org.springframework.util.ClassUtils;
  * So their release waits for all writes that began while the lock was held. The release
  * of a blocking holder waits only for the writes of its thread, such as those of a
  * commit.
+ * <p>
+ * In an outage, the delay must not grow with the number of writes. So a thread that has
+ * waited in vain leaves its further writes to the same Redis to the release, which waits
+ * for all of them at once. Other holders and other servers are not affected.
  */
 final class CacheWrites implements PendingWrites {
 
@@ -37,7 +42,15 @@ final class CacheWrites implements PendingWrites {
 			CacheWrites.class.getClassLoader());
 
 	/**
+	 * For how many time-outs a write that was awaited in vain counts, unless its thread
+	 * releases the lock earlier. A thread may keep its lock for good, or leave the
+	 * release to another one.
+	 */
+	private static final int TIMEOUTS_TO_REMEMBER = 12;
+
+	/**
 	 * The unconfirmed writes. The Redis client's queue of commands bounds their number.
+	 * Each thread adds at most one for each Redis that it has awaited in vain.
 	 */
 	private final Set<Write> pending = ConcurrentHashMap.newKeySet();
 
@@ -45,27 +58,46 @@ final class CacheWrites implements PendingWrites {
 
 	private final Duration timeout;
 
+	private final LongSupplier clock;
+
 	/**
 	 * Create an instance.
 	 * @param timeout how long after its start a write may keep a lock
 	 */
 	CacheWrites(Duration timeout) {
+		this(timeout, System::nanoTime);
+	}
+
+	CacheWrites(Duration timeout, LongSupplier clock) {
 		this.timeout = timeout;
+		this.clock = clock;
 	}
 
 	/**
 	 * Track a write that the current thread has just begun.
+	 * @param redis stands for the server, and is compared by identity
 	 */
-	void add(String cache, CompletableFuture<?> reply) {
-		Write write = new Write(cache, reply, System.nanoTime(), Thread.currentThread());
-		if (LockLease.current().isPresent() && mayBlock()) {
-			end(write).join();
+	void add(Object redis, String cache, CompletableFuture<?> reply) {
+		Write write = new Write(redis, cache, reply, this.clock.getAsLong(), Thread.currentThread(), false);
+		if (LockLease.current().isPresent() && mayBlock() && !hasWaitedInVain(redis)) {
+			if (!end(write).join()) {
+				this.pending.add(new Write(redis, cache, reply, write.start(), write.thread(), true));
+			}
 		}
 		else {
 			this.pending.add(write);
 			CompletionStage<?> stage = reply;
 			stage.whenComplete((result, failure) -> this.pending.remove(write));
 		}
+	}
+
+	private boolean hasWaitedInVain(Object redis) {
+		this.pending.removeIf((write) -> write.inVain() && isForgotten(write));
+		return this.pending.stream().anyMatch((write) -> write.inVain() && write.isOwn() && write.redis() == redis);
+	}
+
+	private boolean isForgotten(Write write) {
+		return this.clock.getAsLong() - write.start() > TIMEOUTS_TO_REMEMBER * this.timeout.toNanos();
 	}
 
 	private static boolean mayBlock() {
@@ -80,24 +112,27 @@ final class CacheWrites implements PendingWrites {
 		if (this.pending.isEmpty()) {
 			return null;
 		}
+		// The next holder on this thread waits for its writes again
+		this.pending.removeIf(
+				(write) -> write.inVain() && ((write.isOwn() && write.beganSince(nanoTime)) || isForgotten(write)));
 		CompletableFuture<?>[] ends = this.pending.stream()
-			.filter((write) -> write.start() - nanoTime >= 0 && (!ownOnly || write.thread() == Thread.currentThread()))
+			.filter((write) -> !write.inVain() && write.beganSince(nanoTime) && (!ownOnly || write.isOwn()))
 			.map(this::end)
 			.toArray(CompletableFuture[]::new);
 		return (ends.length > 0) ? CompletableFuture.allOf(ends) : null;
 	}
 
 	/**
-	 * Return a future that completes when a write has succeeded, failed or timed out. As
-	 * without a lock, a failure does not reach the caller.
+	 * Return a future that tells whether a write was confirmed in time. As without a
+	 * lock, a failure does not reach the caller.
 	 */
-	private CompletableFuture<?> end(Write write) {
-		long remaining = write.start() + this.timeout.toNanos() - System.nanoTime();
+	private CompletableFuture<Boolean> end(Write write) {
+		long remaining = write.start() + this.timeout.toNanos() - this.clock.getAsLong();
 		return LockTimer.SHARED.limit(write.reply().copy(), remaining).handle((result, failure) -> {
 			if (failure != null) {
 				warnOf(write, failure);
 			}
-			return write;
+			return failure == null;
 		});
 	}
 
@@ -110,7 +145,27 @@ final class CacheWrites implements PendingWrites {
 				"cache");
 	}
 
-	private record Write(String cache, CompletableFuture<?> reply, long start, Thread thread) {
+	/**
+	 * A write to a cache.
+	 *
+	 * @param redis stands for the server
+	 * @param cache the name of the cache
+	 * @param reply the reply of the server
+	 * @param start when the write began
+	 * @param thread the thread that began it
+	 * @param inVain whether that thread has waited for it without a confirmation
+	 */
+	private record Write(Object redis, String cache, CompletableFuture<?> reply, long start, Thread thread,
+			boolean inVain) {
+
+		boolean isOwn() {
+			return this.thread == Thread.currentThread();
+		}
+
+		boolean beganSince(long nanoTime) {
+			return this.start - nanoTime >= 0;
+		}
+
 	}
 
 }

@@ -24,15 +24,19 @@ final class WriteTracker implements InvocationHandler {
 
 	private final Object target;
 
+	private final Object redis;
+
 	private final CacheWrites writes;
 
 	/**
 	 * Create an instance.
 	 * @param target the part of the writer that creates the futures
+	 * @param redis the connection factory of the writer, which other writers may share
 	 * @param writes gets the futures
 	 */
-	WriteTracker(Object target, CacheWrites writes) {
+	WriteTracker(Object target, Object redis, CacheWrites writes) {
 		this.target = target;
+		this.redis = redis;
 		this.writes = writes;
 	}
 
@@ -47,16 +51,18 @@ final class WriteTracker implements InvocationHandler {
 				&& tracker.writes == writes) {
 			return;
 		}
+		Field factory = writer.getClass().getDeclaredField("connectionFactory");
+		factory.setAccessible(true);
 		Class<?> type = field.getType();
 		field.set(writer, Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] { type },
-				new WriteTracker(target, writes)));
+				new WriteTracker(target, factory.get(writer), writes)));
 	}
 
 	@Override
 	public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
 		Object result = AopUtils.invokeJoinpointUsingReflection(this.target, method, arguments);
 		if (result instanceof CompletableFuture<?> reply && !method.getName().equals("retrieve")) {
-			this.writes.add(String.valueOf(arguments[0]), reply);
+			this.writes.add(this.redis, String.valueOf(arguments[0]), reply);
 		}
 		return result;
 	}

@@ -2,6 +2,7 @@ package io.distributedlock.cache;
 
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.DistributedLock;
@@ -141,6 +142,15 @@ class CacheWritesIntegrationTests {
 			.withPropertyValues("distributed-lock.store=memory", "distributed-lock.cache.await-writes=false")
 			.withUserConfiguration(Caches.class)
 			.run((off) -> assertThat(isTracked(off.getBean(CacheManager.class).getCache("prices"))).isFalse());
+	}
+
+	@Test
+	void managersWithOneConnectionFactoryCountAsOneRedis() {
+		Object connections = context.getBean(LettuceConnectionFactory.class);
+		for (Cache each : List.of(this.cache, context.getBean(CompositeCacheManager.class).getCache("prices"))) {
+			Object tracked = ReflectionTestUtils.getField(each.getNativeCache(), "asyncCacheWriter");
+			assertThat(Proxy.getInvocationHandler(tracked)).extracting("redis").isSameAs(connections);
+		}
 	}
 
 	private static boolean isTracked(Cache cache) {

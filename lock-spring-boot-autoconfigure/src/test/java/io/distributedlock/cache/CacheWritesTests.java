@@ -27,12 +27,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 @ExtendWith(OutputCaptureExtension.class)
 class CacheWritesTests {
 
+	private static final Object REDIS = new Object();
+
 	@Test
 	void releaseWaitsOnlyForWritesThatBeganUnderItsLock() {
 		CacheWrites writes = new CacheWrites(Duration.ofMinutes(1));
 		CompletableFuture<Void> reply = new CompletableFuture<>();
 		long before = System.nanoTime();
-		writes.add("prices", reply);
+		writes.add(REDIS, "prices", reply);
 		assertThat(writes.since(System.nanoTime() + 1, false)).isNull();
 		CompletableFuture<Void> end = writes.since(before, false);
 		assertThat(end).isNotDone();
@@ -52,12 +54,12 @@ class CacheWritesTests {
 			LockLease detached = locks.acquire(LockSpec.of("detached"));
 			detached.detach();
 			CompletableFuture<Void> foreign = new CompletableFuture<>();
-			CompletableFuture.runAsync(() -> writes.add("pages", foreign)).join();
+			CompletableFuture.runAsync(() -> writes.add(REDIS, "pages", foreign)).join();
 			assertThat(blocking.releaseAsync()).succeedsWithin(Duration.ofSeconds(30));
 			CompletionStage<ReleaseOutcome> afterAll = detached.releaseAsync();
 			// As in a commit, which follows the locked code
 			CompletableFuture<Void> own = new CompletableFuture<>();
-			writes.add("prices", own);
+			writes.add(REDIS, "prices", own);
 			CompletableFuture<Void> afterOwn = writes.since(before, true);
 			assertThat(afterOwn).isNotDone();
 			own.complete(null);
@@ -75,8 +77,8 @@ class CacheWritesTests {
 	void writeWithoutAReplyIsReportedAndDoesNotKeepTheLock(CapturedOutput output) {
 		CacheWrites writes = new CacheWrites(Duration.ofMillis(1));
 		long before = System.nanoTime();
-		writes.add("prices", new CompletableFuture<>());
-		writes.add("prices", new CompletableFuture<>());
+		writes.add(REDIS, "prices", new CompletableFuture<>());
+		writes.add(REDIS, "prices", new CompletableFuture<>());
 		assertThat(writes.since(before, false)).succeedsWithin(Duration.ofSeconds(30));
 		assertThat(output).containsOnlyOnce("A write to cache 'prices' was not confirmed");
 	}
