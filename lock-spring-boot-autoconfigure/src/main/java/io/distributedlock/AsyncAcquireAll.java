@@ -63,7 +63,7 @@ final class AsyncAcquireAll extends CompletableFuture<LockLeases> {
 			return batch.isEmpty() ? take(this.operations.acquireAsync(this.sequence.next()), this.sequence::add)
 					: take(this.operations.acquireFreeAsync(batch), this.sequence::addBatch);
 		}
-		catch (RuntimeException ex) {
+		catch (Throwable ex) {
 			return CompletableFuture.failedFuture(ex);
 		}
 	}

@@ -20,9 +20,9 @@ final class AsyncExecution<T extends @Nullable Object> extends ReleasingFuture<T
 
 	private final Function<? super LockLease, ? extends CompletionStage<T>> action;
 
-	AsyncExecution(CompletionStage<LockLease> acquisition,
+	AsyncExecution(String key, CompletionStage<LockLease> acquisition,
 			Function<? super LockLease, ? extends CompletionStage<T>> action) {
-		super(acquisition);
+		super(LockException.printable(key), acquisition);
 		this.acquisition = acquisition;
 		this.action = action;
 	}
@@ -51,7 +51,7 @@ final class AsyncExecution<T extends @Nullable Object> extends ReleasingFuture<T
 		catch (Throwable ex) {
 			stage = CompletableFuture.failedStage(ex);
 		}
-		completeAfter(stage, (failure) -> lease.releaseAsync());
+		completeAfter(stage, (failure) -> ThreadBoundLease.releaseAsync(lease));
 	}
 
 }

@@ -250,7 +250,7 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 	 * failure
 	 */
 	public CompletionStage<Void> releaseAsync() {
-		return Futures.allOf(endAll(this.leases, LockLease::releaseAsync).stream());
+		return Futures.allOf(endAll(this.leases, ThreadBoundLease::releaseAsync).stream());
 	}
 
 	/**

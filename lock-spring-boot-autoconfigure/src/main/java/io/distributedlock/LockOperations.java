@@ -377,7 +377,7 @@ public interface LockOperations {
 	 */
 	default <T extends @Nullable Object> CompletableFuture<T> executeAsync(LockSpec spec,
 			Function<? super LockLease, ? extends CompletionStage<T>> action) {
-		return new AsyncExecution<T>(acquireAsync(spec), action).start();
+		return new AsyncExecution<T>(spec.key(), acquireAsync(spec), action).start();
 	}
 
 }

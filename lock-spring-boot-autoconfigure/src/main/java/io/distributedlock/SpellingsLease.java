@@ -118,13 +118,21 @@ final class SpellingsLease extends ThreadBoundLease {
 	@Override
 	public ReleaseOutcome release() {
 		exit();
-		return outcome(this.former.release(), this.current.release());
+		ReleaseOutcome ofFormer;
+		ReleaseOutcome ofCurrent;
+		try {
+			ofFormer = this.former.release();
+		}
+		finally {
+			ofCurrent = this.current.release();
+		}
+		return outcome(ofFormer, ofCurrent);
 	}
 
 	@Override
 	public CompletionStage<ReleaseOutcome> releaseAsync() {
 		exit();
-		return this.former.releaseAsync().thenCombine(this.current.releaseAsync(), SpellingsLease::outcome);
+		return releaseAsync(this.former).thenCombine(releaseAsync(this.current), SpellingsLease::outcome);
 	}
 
 	@Override

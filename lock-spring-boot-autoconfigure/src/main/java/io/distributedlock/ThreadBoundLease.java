@@ -1,7 +1,10 @@
 package io.distributedlock;
 
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
+import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,7 +91,47 @@ public abstract class ThreadBoundLease implements LockLease {
 	 * @return a stage with the outcome, like that of {@link LockLease#releaseAsync()}
 	 */
 	public static CompletionStage<ReleaseOutcome> discardAsync(LockLease lease) {
-		return (lease instanceof ThreadBoundLease bound) ? bound.discardAsync() : lease.releaseAsync();
+		return end(lease, false);
+	}
+
+	/**
+	 * Release a lease without blocking. Unlike a lease that the application has wrapped,
+	 * this method throws nothing, so its caller goes on to release its other leases.
+	 * @param lease the lease
+	 * @return a stage with the outcome, or with the failure of the lease
+	 * @hidden
+	 */
+	@InternalApi
+	public static CompletionStage<ReleaseOutcome> releaseAsync(LockLease lease) {
+		return end(lease, true);
+	}
+
+	private static CompletionStage<ReleaseOutcome> end(LockLease lease, boolean used) {
+		try {
+			if (lease instanceof ThreadBoundLease bound) {
+				return Objects.requireNonNull(used ? bound.releaseAsync() : bound.discardAsync());
+			}
+			return lease.releaseAsync().exceptionallyCompose((failure) -> releaseAfterFailure(lease, failure));
+		}
+		catch (Throwable ex) {
+			return releaseAfterFailure(lease, ex);
+		}
+	}
+
+	/**
+	 * Try the other way to release a lease, which would otherwise be renewed for good. A
+	 * second release does no harm.
+	 */
+	private static CompletionStage<ReleaseOutcome> releaseAfterFailure(LockLease lease, Throwable failure) {
+		try {
+			lease.release();
+		}
+		catch (Throwable ex) {
+			if (ex != Futures.unwrap(failure)) {
+				Futures.unwrap(failure).addSuppressed(ex);
+			}
+		}
+		return CompletableFuture.failedStage(failure);
 	}
 
 	/**

@@ -235,7 +235,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 				running.waits().awaitAsync(spec, future);
 			}
 		}
-		catch (RuntimeException ex) {
+		catch (RuntimeException | Error ex) {
 			future.fail(ex);
 		}
 	}

@@ -476,7 +476,7 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 				handle.discardAsync();
 			}
 		}
-		catch (RuntimeException ex) {
+		catch (RuntimeException | Error ex) {
 			future.fail(ex);
 		}
 	}

@@ -68,7 +68,7 @@ final class WaitingFuture<T> extends CompletableFuture<T> {
 	/**
 	 * End with a failure.
 	 */
-	void fail(RuntimeException failure) {
+	void fail(Throwable failure) {
 		this.abandoned = null;
 		super.completeExceptionally(failure);
 	}

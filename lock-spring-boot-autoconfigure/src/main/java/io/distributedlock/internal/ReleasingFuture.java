@@ -24,39 +24,69 @@ public class ReleasingFuture<T extends @Nullable Object> extends CompletableFutu
 
 	private static final Log logger = LogFactory.getLog(ReleasingFuture.class);
 
+	private final String key;
+
 	private volatile CompletionStage<?> pending;
 
 	/**
 	 * Create a future.
+	 * @param key the printable key of a lock of the work, for a message
 	 * @param pending the stage to cancel until {@link #completeAfter} is called
 	 */
-	public ReleasingFuture(CompletionStage<?> pending) {
+	public ReleasingFuture(String key, CompletionStage<?> pending) {
+		this.key = key;
 		this.pending = pending;
 	}
 
 	/**
-	 * Release when the work has ended, and then complete like it, even if the stage of
-	 * the release fails.
+	 * Release when the work has ended, and then complete like it, even if the release
+	 * fails. A caller that got that failure instead of the result might repeat the work.
 	 * @param work the work
 	 * @param release receives the failure of the work, or null, and begins the release
 	 */
 	public final void completeAfter(CompletionStage<T> work,
 			Function<@Nullable Throwable, CompletionStage<?>> release) {
 		this.pending = work;
+		try {
+			work.whenComplete((result, failure) -> end(result, failure, release));
+		}
+		catch (Throwable ex) {
+			// The stage refuses the callback, so its end will never be known
+			end(null, ex, release);
+		}
 		if (isCancelled()) {
 			cancelPending();
 		}
-		work.whenComplete((result, wrapped) -> {
-			Throwable failure = (wrapped != null) ? Futures.unwrap(wrapped) : null;
-			release.apply(failure).whenComplete((released, ignored) -> {
-				if (failure != null) {
-					completeExceptionally(failure);
-				}
-				else {
-					complete(result);
-				}
-			});
+	}
+
+	private void end(@Nullable T result, @Nullable Throwable wrapped,
+			Function<@Nullable Throwable, CompletionStage<?>> release) {
+		Throwable failure = (wrapped != null) ? Futures.unwrap(wrapped) : null;
+		CompletionStage<?> released = Futures.attempt(() -> release.apply(failure));
+		released.whenComplete((outcome, releaseFailure) -> {
+			if (releaseFailure != null) {
+				warnOfFailedRelease(this.key, releaseFailure);
+			}
+			if (failure != null) {
+				completeExceptionally(failure);
+			}
+			else {
+				complete(result);
+			}
 		});
+	}
+
+	/**
+	 * Report the failure of a release, which the caller of the work does not get.
+	 * @param key the printable key of the lock
+	 * @param failure the failure
+	 */
+	public static void warnOfFailedRelease(String key, Throwable failure) {
+		logger.warn(
+				("The release of lock '%s' has failed, so the lock may still be held. The caller gets the "
+						+ "outcome of its work. Check the code that wraps LockOperations or LockLease.")
+					.formatted(key),
+				Futures.unwrap(failure));
 	}
 
 	/**

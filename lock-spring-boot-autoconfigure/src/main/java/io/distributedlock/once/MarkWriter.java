@@ -77,13 +77,27 @@ final class MarkWriter {
 			boolean held = true;
 			for (Mark mark : marks) {
 				LockLease lease = leases.get(mark.lock().key());
-				held &= lease == null || lease.holdUntil(end);
+				held &= lease == null || holdUntil(lease, end);
 			}
 			attemptEnded(marks, failure, start, end);
 			// A lease of other LockOperations may not support holdUntil(). The caller
 			// must then keep it, so it waits for the last attempt
 			return held ? CompletableFuture.completedFuture(null) : end;
 		});
+	}
+
+	/**
+	 * Let a lease outlast the attempts. A wrapped lease that throws counts as one that
+	 * cannot do so, or the leases before it would wait for attempts that never come.
+	 */
+	private static boolean holdUntil(LockLease lease, CompletionStage<Void> end) {
+		try {
+			return lease.holdUntil(end);
+		}
+		catch (Throwable ex) {
+			logger.debug("A lease cannot be held until its mark is stored", ex);
+			return false;
+		}
 	}
 
 	private CompletableFuture<Void> attempt(List<Mark> marks) {

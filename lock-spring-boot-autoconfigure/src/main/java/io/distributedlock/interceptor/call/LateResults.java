@@ -5,8 +5,8 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
-import java.util.function.Function;
 
+import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.internal.ReleasingFuture;
@@ -53,10 +53,8 @@ final class LateResults {
 	static @Nullable Object end(@Nullable Object result, LockedCall call, List<LockLease> leases,
 			LockInterceptor.Steps steps) {
 		boolean future = call.method().result().isFuture();
-		if (future && result instanceof CompletionStage<?> stage && !isDone(stage)) {
-			steps.leaveThread();
-			LockLeases all = LockLeases.of(leases);
-			return releaseAfter(stage, all, call, (failure) -> steps.endAsync(all, failure));
+		if (future && result instanceof CompletionStage<?> stage && !isDone(stage) && !leases.isEmpty()) {
+			return releaseAfter(stage, LockLeases.of(leases), call, steps);
 		}
 		steps.end(leases, future ? result : null, null);
 		return result;
@@ -68,15 +66,22 @@ final class LateResults {
 	 * @return the future for the caller
 	 */
 	private static <T extends @Nullable Object> CompletionStage<T> releaseAfter(CompletionStage<T> stage,
-			LockLeases leases, LockedCall call, Function<@Nullable Throwable, CompletionStage<?>> release) {
-		ReleasingFuture<T> future = new ReleasingFuture<>(stage);
-		leases.detach();
-		for (LockLease lease : leases) {
-			if (call.endsWhenLost(lease.key())) {
-				lease.onLost((lost) -> future.abort(LockedCall.lost(lost.key(), lost)));
+			LockLeases leases, LockedCall call, LockInterceptor.Steps steps) {
+		ReleasingFuture<T> future = new ReleasingFuture<>(LockException.printable(call.specs().get(0).key()), stage);
+		try {
+			steps.leaveThread();
+			leases.detach();
+			for (LockLease lease : leases) {
+				if (call.endsWhenLost(lease.key())) {
+					lease.onLost((lost) -> future.abort(LockedCall.lost(lost.key(), lost)));
+				}
 			}
 		}
-		future.completeAfter(stage, release);
+		catch (Throwable ex) {
+			// The work has begun, so it keeps its locks until it ends
+			future.completeExceptionally(ex);
+		}
+		future.completeAfter(stage, (failure) -> steps.endAsync(leases, failure));
 		return future;
 	}
 

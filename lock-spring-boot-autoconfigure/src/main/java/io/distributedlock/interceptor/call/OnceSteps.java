@@ -102,8 +102,11 @@ final class OnceSteps extends LockInterceptor.Steps {
 
 	@Override
 	CompletionStage<?> endAsync(LockLeases leases, @Nullable Throwable failure) {
-		// The caller's stages must not run on a thread of the store
-		return this.call.end(failure == null).thenComposeAsync((marked) -> leases.releaseAsync(), this.completions);
+		CompletableFuture<Void> marked = Futures.attempt(() -> this.call.end(failure == null));
+		return marked.handle((done, unexpected) -> leases)
+			// The caller's stages must not run on a thread of the store
+			.thenComposeAsync(LockLeases::releaseAsync, this.completions)
+			.thenCompose((released) -> marked);
 	}
 
 }

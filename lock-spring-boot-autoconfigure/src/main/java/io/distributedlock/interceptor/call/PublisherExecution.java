@@ -2,6 +2,7 @@ package io.distributedlock.interceptor.call;
 
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -9,6 +10,7 @@ import java.util.function.Supplier;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.job.Firing;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.job.JobRun;
@@ -19,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.SignalType;
 import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Schedulers;
 import reactor.util.context.ContextView;
@@ -170,28 +173,47 @@ final class PublisherExecution {
 	 * step may end on a thread of the store, which must not run code of the application.
 	 */
 	private static Mono<?> step(Supplier<CompletableFuture<?>> step) {
-		return Mono.defer(() -> Mono.fromFuture(step.get(), true)).publishOn(Schedulers.boundedElastic());
+		return Mono.defer(() -> Mono.fromFuture(Futures.attempt(() -> step.get()), true))
+			.publishOn(Schedulers.boundedElastic());
 	}
 
 	private Mono<Object> one(MethodInvocation invocation, LockedCall call) {
-		return Mono.deferContextual((context) -> Mono.usingWhen(acquire(invocation, call, context), (locks) -> {
-			Mono<Object> body = Mono.fromDirect(body(locks, invocation, call));
-			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
-		}, PublisherExecution::release, (locks, failure) -> release(locks), PublisherExecution::release));
+		return Mono.deferContextual((context) -> {
+			Cancellation cancellation = new Cancellation();
+			return Mono.usingWhen(acquire(invocation, call, context, cancellation::delivered), (locks) -> {
+				Mono<Object> body = Mono.fromDirect(body(locks, invocation, call));
+				return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
+			}, PublisherExecution::release, (locks, failure) -> release(locks), PublisherExecution::release)
+				.doFinally(cancellation::ended);
+		});
 	}
 
 	private Flux<Object> many(MethodInvocation invocation, LockedCall call) {
-		return Flux.deferContextual((context) -> Flux.usingWhen(acquire(invocation, call, context), (locks) -> {
-			Flux<Object> body = Flux.from(body(locks, invocation, call));
-			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
-		}, PublisherExecution::release, (locks, failure) -> release(locks), PublisherExecution::release));
+		return Flux.deferContextual((context) -> {
+			Cancellation cancellation = new Cancellation();
+			return Flux.usingWhen(acquire(invocation, call, context, cancellation::delivered), (locks) -> {
+				Flux<Object> body = Flux.from(body(locks, invocation, call));
+				return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
+			}, PublisherExecution::release, (locks, failure) -> release(locks), PublisherExecution::release)
+				.doFinally(cancellation::ended);
+		});
 	}
 
+	/**
+	 * Acquire the locks of a call that takes a {@link #step} before its body. The body
+	 * then begins on another thread, so the call needs no {@link Cancellation}.
+	 */
 	private Mono<SubscriptionLocks> acquire(MethodInvocation invocation, LockedCall call, ContextView context) {
+		return acquire(invocation, call, context, (locks) -> {
+		});
+	}
+
+	private Mono<SubscriptionLocks> acquire(MethodInvocation invocation, LockedCall call, ContextView context,
+			Consumer<SubscriptionLocks> delivered) {
 		SubscriptionScope scope = (this.scopes != null) ? this.scopes.find(context) : null;
 		boolean keep = this.scopes != null && scope != null && this.scopes.keepLocksOf(invocation);
 		return SubscriptionLocks.acquire(this.lockOperations.obtain(), call, context, scope, keep,
-				(this.scopes != null) ? this.scopes.watchInnerScopes() : null);
+				(this.scopes != null) ? this.scopes.watchInnerScopes() : null, delivered);
 	}
 
 	private static Mono<?> release(SubscriptionLocks locks) {
@@ -253,6 +275,29 @@ final class PublisherExecution {
 		Sinks.One<LockLostException> lost = Sinks.one();
 		locks.onLost(lost::tryEmitValue);
 		return lost;
+	}
+
+	/**
+	 * Releases the locks if {@code usingWhen} ignores a cancellation. It does so after
+	 * the body has thrown a {@link LinkageError} while it was subscribed to, which
+	 * Reactor does not signal. The release waits until the locks have been delivered,
+	 * because the body may work on the delivering thread until then.
+	 */
+	private static final class Cancellation {
+
+		private final CompletableFuture<SubscriptionLocks> locks = new CompletableFuture<>();
+
+		void delivered(SubscriptionLocks delivered) {
+			this.locks.complete(delivered);
+		}
+
+		void ended(SignalType signal) {
+			if (signal == SignalType.CANCEL) {
+				CompletionStage<SubscriptionLocks> delivery = this.locks;
+				delivery.thenAccept(SubscriptionLocks::release);
+			}
+		}
+
 	}
 
 }

@@ -279,7 +279,7 @@ final class ReactiveHold {
 			// exclusive lock again. Give the new lease back, and fail below
 			ThreadBoundLease.discardAsync(acquired);
 		}
-		else if (acquired.isHeld() && spec.permits() >= current.permits()) {
+		else if (isStillHeld(acquired) && spec.permits() >= current.permits()) {
 			if (first) {
 				// The scope now has a lease, so let its waiting subscriptions enter. In
 				// the store, they may be queued behind a writer that waits for this hold
@@ -296,6 +296,20 @@ final class ReactiveHold {
 		throw new LockLostException(spec.key(),
 				"Lock '%s' was not entered again: this subscription has lost it. End the outer one first."
 					.formatted(spec.key()) + ThreadBoundLease.explainLoss(current.lease()));
+	}
+
+	/**
+	 * Ask the lease for a subscription that already counts as an inner hold. If the lease
+	 * throws, that count is taken back, or this hold would never end.
+	 */
+	private boolean isStillHeld(LockLease lease) {
+		try {
+			return lease.isHeld();
+		}
+		catch (Throwable ex) {
+			innerEnded(false);
+			throw ex;
+		}
 	}
 
 	/**
@@ -324,15 +338,29 @@ final class ReactiveHold {
 			this.left = true;
 			current = this.root;
 		}
-		if (used && current != null) {
-			current.use();
-			keepMinHold(current.lease());
-		}
-		boolean lost = current != null && !current.lease().isHeld();
+		boolean lost = current != null && !endUse(current, used);
 		return passOn(wait).thenApply((ended) -> {
 			this.outcome = (lost && ended == ReleaseOutcome.STILL_HELD) ? ReleaseOutcome.LOST : ended;
 			return this.outcome;
 		});
+	}
+
+	/**
+	 * End the use of the lease. This does not fail, because the release must follow.
+	 * @return false if the lease is known to be lost
+	 */
+	private boolean endUse(RootLease current, boolean used) {
+		try {
+			if (used) {
+				current.use();
+				keepMinHold(current.lease());
+			}
+			return current.lease().isHeld();
+		}
+		catch (Throwable ex) {
+			current.warnOf(ex);
+			return true;
+		}
 	}
 
 	/**

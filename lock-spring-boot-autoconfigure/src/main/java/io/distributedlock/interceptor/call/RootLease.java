@@ -4,11 +4,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 
+import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.ThreadBoundLease;
 import io.distributedlock.internal.LossReactions;
+import io.distributedlock.internal.ReleasingFuture;
 
 /**
  * The lease at the root of a tree of {@link ReactiveHold holds}. It has one listener for
@@ -17,6 +19,8 @@ import io.distributedlock.internal.LossReactions;
 final class RootLease {
 
 	private final LockLease lease;
+
+	private final String key;
 
 	private final int permits;
 
@@ -28,6 +32,7 @@ final class RootLease {
 
 	RootLease(LockLease lease, LockSpec spec) {
 		this.lease = lease;
+		this.key = spec.key();
 		this.permits = spec.permits();
 	}
 
@@ -84,7 +89,19 @@ final class RootLease {
 		if (wait) {
 			return CompletableFuture.completedStage(this.lease.release());
 		}
-		return this.used ? this.lease.releaseAsync() : ThreadBoundLease.discardAsync(this.lease);
+		return (this.used ? ThreadBoundLease.releaseAsync(this.lease) : ThreadBoundLease.discardAsync(this.lease))
+			.exceptionally((failure) -> {
+				warnOf(failure);
+				return ReleaseOutcome.UNCONFIRMED;
+			});
+	}
+
+	/**
+	 * Report what a wrapped lease has thrown on the way to its release. As for a blocking
+	 * method, that must not hide the result of the work.
+	 */
+	void warnOf(Throwable failure) {
+		ReleasingFuture.warnOfFailedRelease(LockException.printable(this.key), failure);
 	}
 
 }

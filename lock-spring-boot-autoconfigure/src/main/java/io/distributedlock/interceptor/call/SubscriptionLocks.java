@@ -9,9 +9,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -25,6 +25,7 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
@@ -79,6 +80,8 @@ final class SubscriptionLocks {
 
 	private final SubscriptionScope.@Nullable InnerScopes innerScopes;
 
+	private final AtomicBoolean releasing = new AtomicBoolean();
+
 	private volatile @Nullable LockException reason;
 
 	private SubscriptionLocks(LockOperations operations, LockedCall call, Map<String, ReactiveHold> outer,
@@ -99,17 +102,19 @@ final class SubscriptionLocks {
 	 * @param scope the scope of the subscription, or null
 	 * @param keep whether the scope keeps the locks that it does not have yet
 	 * @param innerScopes the scopes that the locks must outlast, or null
+	 * @param delivered gets the locks when their subscriber has taken them, or has thrown
 	 * @return the locks, which the caller must release, or the reason why they are not
 	 * held
 	 */
 	static Mono<SubscriptionLocks> acquire(LockOperations operations, LockedCall call, ContextView context,
-			@Nullable SubscriptionScope scope, boolean keep, SubscriptionScope.@Nullable InnerScopes innerScopes) {
+			@Nullable SubscriptionScope scope, boolean keep, SubscriptionScope.@Nullable InnerScopes innerScopes,
+			Consumer<SubscriptionLocks> delivered) {
 		Map<String, ReactiveHold> outer = context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
-		return Mono
-			.create((sink) -> new SubscriptionLocks(operations, call, outer, scope, keep, innerScopes).acquire(sink));
+		return Mono.create((sink) -> new SubscriptionLocks(operations, call, outer, scope, keep, innerScopes)
+			.acquire(sink, delivered));
 	}
 
-	private void acquire(MonoSink<SubscriptionLocks> sink) {
+	private void acquire(MonoSink<SubscriptionLocks> sink, Consumer<SubscriptionLocks> delivered) {
 		Disposable acquisition = Flux.concat(acquisitions()).subscribe(null, (failure) -> {
 			discard();
 			if (failure instanceof LockException notAcquired) {
@@ -119,7 +124,14 @@ final class SubscriptionLocks {
 			else {
 				sink.error(failure);
 			}
-		}, () -> sink.success(this));
+		}, () -> {
+			try {
+				sink.success(this);
+			}
+			finally {
+				delivered.accept(this);
+			}
+		});
 		sink.onCancel(() -> {
 			acquisition.dispose();
 			discard();
@@ -175,7 +187,10 @@ final class SubscriptionLocks {
 					LockLeases::asList));
 		}
 		if (!entries.isEmpty() && this.specs.size() > 1) {
-			acquisitions.add(Mono.fromRunnable(this::ensureAllHeld));
+			acquisitions.add(step((sink) -> {
+				ensureAllHeld();
+				sink.success();
+			}));
 		}
 		return acquisitions;
 	}
@@ -220,7 +235,7 @@ final class SubscriptionLocks {
 	}
 
 	private Mono<Void> enterFree(List<Entry> entries) {
-		return Mono.create((sink) -> {
+		return step((sink) -> {
 			List<LockSpec> specs = entries.stream()
 				.takeWhile((entry) -> entry.around().lease() == null)
 				.map(Entry::spec)
@@ -257,7 +272,7 @@ final class SubscriptionLocks {
 	}
 
 	private Mono<Void> enter(ReactiveHold around, LockSpec spec) {
-		return Mono.create((sink) -> {
+		return step((sink) -> {
 			CompletableFuture<LockLease> acquisition = around.acquire(this.operations, inTime(spec));
 			boolean waits = !acquisition.isDone();
 			follow(acquisition, sink, (lease) -> {
@@ -286,29 +301,67 @@ final class SubscriptionLocks {
 	}
 
 	private <T> Mono<Void> acquire(Supplier<CompletableFuture<T>> start, Function<T, List<LockLease>> leases) {
-		return Mono.create((sink) -> follow(start.get(), sink, (acquired) -> {
-			add(leases.apply(acquired).stream().map(this::outermost).toList());
+		return step((sink) -> follow(start.get(), sink, (acquired) -> {
+			add(outermost(leases.apply(acquired)));
 			sink.success();
 		}));
 	}
 
-	private ReactiveHold outermost(LockLease lease) {
-		return ReactiveHold.outermost(lease, Objects.requireNonNull(this.specs.get(lease.key())));
+	/**
+	 * Create the holds of new leases, or else release them all.
+	 */
+	private List<ReactiveHold> outermost(List<LockLease> granted) {
+		try {
+			return granted.stream().map((lease) -> ReactiveHold.outermost(lease, specOf(lease))).toList();
+		}
+		catch (Throwable ex) {
+			granted.forEach(ThreadBoundLease::discardAsync);
+			throw ex;
+		}
+	}
+
+	private LockSpec specOf(LockLease lease) {
+		LockSpec spec = this.specs.get(lease.key());
+		Assert
+			.state(spec != null, () -> ("Lock '%s' was granted to a reactive method that asked for '%s', so the method "
+					+ "did not run. LockOperations must not change the keys of such a method. Put the whole key into its annotation.")
+				.formatted(LockException.printable(lease.key()),
+						LockException.printable(this.call.specs().get(0).key())));
+		return spec;
+	}
+
+	/**
+	 * Create a step of the acquisition that signals whatever it throws. Reactor would let
+	 * a {@link LinkageError} pass, and the locks of earlier steps would stay held.
+	 */
+	private static Mono<Void> step(Consumer<MonoSink<Void>> action) {
+		return Mono.create((sink) -> {
+			try {
+				action.accept(sink);
+			}
+			catch (Throwable ex) {
+				sink.error(ex);
+			}
+		});
 	}
 
 	private static <T> void follow(CompletionStage<T> acquisition, MonoSink<Void> sink, Consumer<T> acquired) {
-		sink.onCancel(() -> acquisition.toCompletableFuture().cancel(true));
+		AtomicBoolean cancelled = new AtomicBoolean();
+		sink.onCancel(() -> {
+			cancelled.set(true);
+			acquisition.toCompletableFuture().cancel(true);
+		});
 		acquisition.whenComplete((result, failure) -> {
 			if (failure == null) {
 				try {
 					acquired.accept(result);
 				}
-				catch (LockException ex) {
+				catch (Throwable ex) {
 					sink.error(ex);
 				}
 			}
-			else if (!(failure instanceof CancellationException)) {
-				sink.error(failure);
+			else if (!cancelled.get()) {
+				sink.error(Futures.unwrap(failure));
 			}
 		});
 	}
@@ -412,7 +465,8 @@ final class SubscriptionLocks {
 	 * wait for a transaction that the subscription has abandoned
 	 */
 	CompletionStage<?> release() {
-		return afterInnerScopes(() -> leave(true));
+		return this.releasing.compareAndSet(false, true) ? afterInnerScopes(() -> leave(true))
+				: CompletableFuture.completedStage(null);
 	}
 
 	/**

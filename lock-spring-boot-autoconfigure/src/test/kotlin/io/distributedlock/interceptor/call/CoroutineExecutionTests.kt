@@ -5,6 +5,7 @@ import io.distributedlock.InvalidLockDefinitionException
 import io.distributedlock.LockLease
 import io.distributedlock.LockMode
 import io.distributedlock.LockNotAcquiredException
+import io.distributedlock.LockOperations
 import io.distributedlock.LockStoreException
 import io.distributedlock.OnContention
 import io.distributedlock.OnStoreFailure
@@ -34,6 +35,8 @@ import org.junit.jupiter.api.Timeout
 import java.time.Duration
 import java.util.concurrent.CopyOnWriteArrayList
 import java.util.concurrent.atomic.AtomicInteger
+import java.util.function.Supplier
+import java.util.function.UnaryOperator
 
 /** Suspending functions and flows, with a real engine. */
 @Timeout(30)
@@ -62,6 +65,15 @@ class CoroutineExecutionTests {
 		work.complete("paid")
 		assertThat(result.await()).isEqualTo("paid")
 		instances.assertFree("1")
+	}
+
+	@Test
+	fun changedKeyFailsTheFunctionAndIsReleased() {
+		val locks = FaultyLocks(instances.here)
+		locks.specs = UnaryOperator { it.withKey("acme-1") }
+		val wrapped = instances.proxy(target, Supplier<LockOperations> { locks })
+		assertThatThrownBy { runBlocking { wrapped.pay("1", work) } }.hasMessageContaining("must not change the keys")
+		await().until { instances.isFree("acme-1") }
 	}
 
 	@Test
