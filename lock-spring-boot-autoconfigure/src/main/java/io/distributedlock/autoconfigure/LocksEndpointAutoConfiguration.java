@@ -1,5 +1,6 @@
 package io.distributedlock.autoconfigure;
 
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.actuate.endpoint.ForcedRelease;
 import io.distributedlock.actuate.endpoint.LockInspector;
 import io.distributedlock.actuate.endpoint.LocksEndpoint;
@@ -53,11 +54,21 @@ public final class LocksEndpointAutoConfiguration implements AopInfrastructureBe
 	@ConditionalOnMissingBean
 	LocksEndpoint locksEndpoint(ObjectProvider<LockTemplate> template, LockStatistics statistics, HotKeys hotKeys,
 			LockEventPublisher lockEvents, ApplicationEventPublisher auditEvents, ObjectProvider<JobRegistry> jobs) {
-		LockInspector inspector = new LockInspector(template::getObject, statistics, hotKeys);
+		LockInspector inspector = new LockInspector(() -> required(template), statistics, hotKeys);
 		LocksEndpoint endpoint = new LocksEndpoint(inspector,
 				new ForcedRelease(inspector, lockEvents::publish, auditEvents));
 		jobs.ifAvailable((available) -> endpoint.setJobs(available::statuses));
 		return endpoint;
+	}
+
+	private static LockTemplate required(ObjectProvider<LockTemplate> locks) {
+		LockTemplate template = RealLocks.find(locks);
+		if (template == null) {
+			throw new LockStoreUnavailableException(
+					"There are no locks to show, because a mock has replaced them. Use @AutoConfigureTestLocks instead.",
+					null);
+		}
+		return template;
 	}
 
 	@Bean

@@ -3,6 +3,7 @@ package io.distributedlock.health;
 import java.lang.reflect.Proxy;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.boot3.Boot3;
@@ -13,7 +14,6 @@ import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.FactoryBean;
-import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -28,13 +28,13 @@ public final class Boot3HealthIndicator implements FactoryBean<Object>, AopInfra
 
 	private static final Log logger = LogFactory.getLog(Boot3HealthIndicator.class);
 
-	private final ObjectProvider<LockTemplate> locks;
+	private final Supplier<@Nullable LockTemplate> locks;
 
 	/**
 	 * Create a factory.
-	 * @param locks the locks, unless a test has replaced them by a mock
+	 * @param locks returns the locks, or null if a test has replaced them by a mock
 	 */
-	public Boot3HealthIndicator(ObjectProvider<LockTemplate> locks) {
+	public Boot3HealthIndicator(Supplier<@Nullable LockTemplate> locks) {
 		this.locks = locks;
 	}
 
@@ -45,7 +45,7 @@ public final class Boot3HealthIndicator implements FactoryBean<Object>, AopInfra
 
 	@Override
 	public @Nullable Object getObject() {
-		LockTemplate template = this.locks.getIfAvailable();
+		LockTemplate template = this.locks.get();
 		if (template == null) {
 			return null;
 		}
