@@ -63,7 +63,8 @@ class LocalSecondLevelCache extends RegionFactoryTemplate {
 		}
 
 		/**
-		 * Hibernate caches natural ids in every cache mode, so they are left out.
+		 * Natural ids are left out. Hibernate caches them in every cache mode, and evicts
+		 * them after a rollback.
 		 */
 		private static void refuseLibrary(Object key) {
 			boolean byLibrary = StackWalker.getInstance()

@@ -13,14 +13,11 @@ import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.SessionBuilder;
 import org.hibernate.SessionFactory;
-import org.hibernate.cache.spi.access.NaturalIdDataAccess;
-import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.graph.GraphSemantic;
 import org.hibernate.graph.spi.RootGraphImplementor;
-import org.hibernate.metamodel.mapping.NaturalIdMapping;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.persister.entity.UnionSubclassEntityPersister;
 import org.jspecify.annotations.Nullable;
@@ -35,8 +32,6 @@ import org.springframework.jdbc.core.PreparedStatementCallback;
 final class StoredRows implements AutoCloseable {
 
 	private static final int BATCH_SIZE = 500;
-
-	private final SessionImplementor original;
 
 	private final SessionModes originalModes;
 
@@ -54,7 +49,6 @@ final class StoredRows implements AutoCloseable {
 		this.session = (SessionImplementor) ((tenant != null) ? builder.tenantIdentifier(tenant) : builder)
 			.openSession();
 		this.session.setCacheMode(CacheMode.IGNORE);
-		this.original = original;
 		this.originalModes = SessionModes.suspend(original);
 	}
 
@@ -164,33 +158,8 @@ final class StoredRows implements AutoCloseable {
 
 	@Override
 	public void close() {
-		try {
-			this.originalModes.restore();
-			evictUncommittedNaturalIds();
-		}
-		finally {
-			this.session.close();
-		}
-	}
-
-	/**
-	 * Hibernate caches the natural id of a loaded entity in every cache mode. After a
-	 * rollback, that entry would lead to a row that does not exist.
-	 */
-	private void evictUncommittedNaturalIds() {
-		PersistenceContext managed = this.original.getPersistenceContextInternal();
-		for (Map.Entry<Object, EntityEntry> each : this.session.getPersistenceContextInternal()
-			.reentrantSafeEntityEntries()) {
-			EntityPersister type = each.getValue().getPersister().getRootEntityDescriptor().getEntityPersister();
-			NaturalIdMapping naturalId = type.getNaturalIdMapping();
-			NaturalIdDataAccess cache = (naturalId != null) ? naturalId.getCacheAccess() : null;
-			Object entity = (cache != null) ? managed.getEntity(each.getValue().getEntityKey()) : null;
-			EntityEntry entry = (entity != null) ? managed.getEntry(entity) : null;
-			if (naturalId != null && cache != null && entry != null && entry.getLockMode() == LockMode.WRITE) {
-				cache.evict(cache.generateCacheKey(naturalId.extractNaturalIdFromEntity(each.getKey()), type,
-						this.session));
-			}
-		}
+		this.originalModes.restore();
+		this.session.close();
 	}
 
 }
