@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.AdditionalAnswers;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -24,7 +25,6 @@ import org.springframework.data.redis.connection.lettuce.LettuceClientConfigurat
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.Mockito.mock;
 
@@ -50,7 +50,7 @@ class ClientResourcesShutdownIntegrationTests {
 				LettuceClientConfiguration.builder().clientResources(resources).build());
 		AtomicReference<LockTemplate> locks = new AtomicReference<>();
 		List<Boolean> runningAtEnd = new ArrayList<>();
-		ClientResources bean = mock(ClientResources.class, delegatesTo(resources));
+		ClientResources bean = mock(ClientResources.class, AdditionalAnswers.delegatesTo(resources));
 		willAnswer((call) -> {
 			runningAtEnd.add(locks.get().isRunning());
 			return resources.shutdown(0, 5, TimeUnit.SECONDS);

@@ -366,7 +366,8 @@ final class LoadedEntity {
 	/**
 	 * Return whether an update would overwrite a column that has changed since it was
 	 * read, in a row that a restriction or a filter hides.
-	 * @param row Hibernate's snapshot of that row
+	 * @param row the values of that row, as {@link StoredRows#readUnrestricted} returns
+	 * them
 	 * @param partial whether only changed columns are written
 	 */
 	boolean wouldUndoChangeInHiddenRow(@Nullable Object[] row, @Nullable Object[] state, boolean partial) {

@@ -87,9 +87,10 @@ final class LostUpdateGuard {
 	}
 
 	/**
-	 * Check the values that a reload has brought before the transaction began. Another
-	 * value in the row fails only a write of locked code, and only if that write changes
-	 * it. The caller may overwrite other writers, as it does without the library.
+	 * Check the values that a reload has brought before the tenant could be set. A write
+	 * fails if the row still has a value from before that reload. A write of locked code
+	 * also fails if it would overwrite any third value. The caller may overwrite other
+	 * writers, as it does without the library.
 	 */
 	private void confirm(UnconfirmedReload reload, TrackedEntity entity, @Nullable Object @Nullable [] state) {
 		LoadedEntity loaded = entity.inspect();
@@ -139,16 +140,25 @@ final class LostUpdateGuard {
 			if (row != null) {
 				return entity.inspect().wouldUndoChangeIn(row, partial ? state : null);
 			}
-			// Hibernate itself fails if the row is gone. But it updates a row that a
-			// restriction or a filter only hides, such as one that is marked as deleted.
-			Object id = entity.entry().getId();
-			Object[] hidden = (state != null) ? rows.readUnrestricted(type, id) : null;
-			// If a plain read still finds the row, it has been hidden since the snapshot
-			// of the transaction began, and its changes cannot be read
-			return state != null && hidden != null
-					&& (entity.inspect().wouldUndoChangeInHiddenRow(hidden, state, partial)
-							|| (!partial && rows.read(type, id, LockMode.NONE) != null));
+			return state != null && wouldUndoChangeInHiddenRow(rows, entity, state, partial);
 		}
+	}
+
+	/**
+	 * Check the update of a row that the locking read has not found. Hibernate itself
+	 * fails if the row is gone. But it updates a row that a restriction or a filter only
+	 * hides, such as one that is marked as deleted.
+	 */
+	private static boolean wouldUndoChangeInHiddenRow(StoredRows rows, TrackedEntity entity, @Nullable Object[] state,
+			boolean partial) {
+		@Nullable Object[] row = rows.readUnrestricted(entity.type(), entity.entry().getId());
+		if (row == null) {
+			return false;
+		}
+		// If a plain read finds the row, it was hidden after the snapshot of the
+		// transaction began. The unrestricted read then shows no change either.
+		return entity.inspect().wouldUndoChangeInHiddenRow(row, state, partial)
+				|| (!partial && rows.read(entity.type(), entity.entry().getId(), LockMode.NONE) != null);
 	}
 
 	private @Nullable LoadedEntity readForWrite(StoredRows rows, TrackedEntity entity) {

@@ -13,9 +13,9 @@ import io.distributedlock.testsupport.RedisServerProcess;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.mockito.AdditionalAnswers;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.Mockito.mock;
@@ -31,7 +31,7 @@ class RedlockStopIntegrationTests {
 	void quorumStopsAlthoughAListenerBlocksAThreadOfLettuce() {
 		CountDownLatch blocked = new CountDownLatch(1);
 		CompletableFuture<Boolean> unblocked = new CompletableFuture<>();
-		StoreListener listener = mock(StoreListener.class, delegatesTo(new PatientListener()));
+		StoreListener listener = mock(StoreListener.class, AdditionalAnswers.delegatesTo(new PatientListener()));
 		willAnswer((call) -> {
 			blocked.countDown();
 			return unblocked.join();
