@@ -5,6 +5,7 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.transaction.Baskets.Basket;
 import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Baskets.Receipt;
 import io.distributedlock.transaction.Clubs.Locker;
@@ -281,6 +282,21 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 			});
 			assertThat(receipt.basket.total).isEqualTo(100);
 		});
+	}
+
+	@Test
+	void findGetsTheTenantsRowOfAnEntityThatTheReloadHasLoaded() {
+		commit("insert into Receipt (id) values (1)");
+		inView(FACTORY, (view) -> {
+			view.find(Receipt.class, 1L);
+			withoutTenant((sql) -> sql.replace(" Receipt ", " (select id, id basket_id from Receipt) ")
+				.replace(" Basket ", " (select id, 7 total, city, remark from Basket) "));
+			this.locks.execute(LockSpec.of("receipt", 1), (lease) -> {
+				asTenant(() -> view.find(Basket.class, 1L).total--);
+				return "done";
+			});
+		});
+		assertThat(column("select total from Basket")).containsExactly("99");
 	}
 
 	private void assertFails(Consumer<Item> request) {

@@ -46,13 +46,29 @@ final class EntityTracker {
 	 * @param code the locked code, or null for the code of its callers
 	 */
 	void noteChanges(@Nullable LockedCode code) {
+		list(code, this.locks);
+	}
+
+	/**
+	 * Run a read, and let the entities that it adds to the session count as older than
+	 * all locks.
+	 */
+	void readAsOld(LockedCode code, Runnable read) {
+		noteChanges(code);
+		read.run();
+		if (this.session.getPersistenceContextInternal().getNumberOfManagedEntities() > this.inOrder.size()) {
+			list(code, 0);
+		}
+	}
+
+	private void list(@Nullable LockedCode code, long readAt) {
 		Map.Entry<Object, EntityEntry>[] entries = this.session.getPersistenceContextInternal()
 			.reentrantSafeEntityEntries();
 		List<TrackedEntity> ordered = new ArrayList<>(entries.length);
 		for (Map.Entry<Object, EntityEntry> each : entries) {
 			TrackedEntity entity = this.byInstance.get(each.getKey());
 			if (entity == null || !entity.has(each.getValue())) {
-				entity = new TrackedEntity(this.session, each.getKey(), each.getValue(), this.locks);
+				entity = new TrackedEntity(this.session, each.getKey(), each.getValue(), readAt);
 				this.byInstance.put(each.getKey(), entity);
 			}
 			ordered.add(entity);

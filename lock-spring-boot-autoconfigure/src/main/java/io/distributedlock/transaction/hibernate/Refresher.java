@@ -67,7 +67,14 @@ final class Refresher {
 			return;
 		}
 		try {
-			refresh(due, Reason.NAMED, null, code);
+			Runnable refresh = () -> refresh(due, Reason.NAMED, null, code);
+			if (due.stream().allMatch(this::isFromThisTransaction)) {
+				refresh.run();
+			}
+			else {
+				// Without a tenant, eager associations may come from the default schema
+				this.entities.readAsOld(code, refresh);
+			}
 		}
 		finally {
 			this.session.afterOperation(true);
