@@ -3,18 +3,24 @@ package io.distributedlock.transaction;
 import java.util.HashSet;
 import java.util.Set;
 
+import jakarta.persistence.Column;
 import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Embeddable;
 import jakarta.persistence.Embedded;
+import jakarta.persistence.EmbeddedId;
 import jakarta.persistence.Entity;
 import jakarta.persistence.FetchType;
 import jakarta.persistence.GeneratedValue;
 import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
+import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToMany;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.PostLoad;
 import jakarta.persistence.Version;
+import org.hibernate.annotations.Any;
+import org.hibernate.annotations.AnyDiscriminatorValue;
+import org.hibernate.annotations.AnyKeyJavaClass;
 import org.hibernate.annotations.Cache;
 import org.hibernate.annotations.CacheConcurrencyStrategy;
 import org.hibernate.annotations.DynamicUpdate;
@@ -66,6 +72,9 @@ final class Clubs {
 		@Embedded
 		Term term;
 
+		@ManyToOne(fetch = FetchType.LAZY)
+		Box box;
+
 		@ElementCollection
 		Set<String> badges = new HashSet<>();
 
@@ -73,6 +82,36 @@ final class Clubs {
 
 	@Embeddable
 	record Term(int months, @ManyToOne(fetch = FetchType.LAZY) Club sponsor) {
+	}
+
+	@Entity(name = "Box")
+	static class Box {
+
+		@EmbeddedId
+		BoxId id;
+
+	}
+
+	@Embeddable
+	record BoxId(int tier, int seat) {
+	}
+
+	@Entity(name = "Complaint")
+	@SQLRestriction("deleted = false")
+	static class Complaint {
+
+		@Id
+		long id;
+
+		boolean deleted;
+
+		@Any
+		@AnyKeyJavaClass(Long.class)
+		@AnyDiscriminatorValue(discriminator = "club", entity = Club.class)
+		@Column(name = "subject_type")
+		@JoinColumn(name = "subject_id")
+		Object subject;
+
 	}
 
 	@Entity(name = "Permit")

@@ -4,7 +4,9 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.function.Consumer;
 
+import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.Clubs.Club;
+import io.distributedlock.transaction.Clubs.Complaint;
 import io.distributedlock.transaction.Clubs.Locker;
 import io.distributedlock.transaction.Clubs.Member;
 import io.distributedlock.transaction.Clubs.Permit;
@@ -33,6 +35,7 @@ class HiddenRowsTests extends AbstractJpaTests {
 				merge into Club (id) values (1);
 				merge into Member (id, dues, deleted, successor_id, months, sponsor_id)
 					values (1, 10, false, null, 12, 1), (2, 0, false, null, 12, null), (3, 10, false, null, 12, null);
+				merge into Box (tier, seat) values (1, 1); update Member set box_tier = 1, box_seat = 1;
 				insert into Club_Member (Club_id, members_id) values (1, 1), (1, 2);
 				insert into Club_rules (Club_id, rules) values (1, 'new'), (1, 'old');
 				merge into Permit (id, version, uses, deleted) values (1, 0, 0, false);
@@ -68,11 +71,9 @@ class HiddenRowsTests extends AbstractJpaTests {
 	 */
 	@Test
 	void deletedRowDoesNotReturnFromAnOldSnapshot() {
-		beforeEachStatement(
-				(sql) -> (sql.startsWith("select") && !sql.contains("for update"))
-						? sql.replace(" Member ",
-								" (select id, dues, false deleted, successor_id, months, sponsor_id from Member) ")
-						: sql);
+		beforeEachStatement((sql) -> (sql.startsWith("select") && !sql.contains("for update")) ? sql.replace(" Member ",
+				" (select id, dues, false deleted, successor_id, months, sponsor_id, box_tier, box_seat from Member) ")
+				: sql);
 		assertConflictIn(() -> change(member(), DELETE, (member) -> member.dues++));
 	}
 
@@ -96,6 +97,31 @@ class HiddenRowsTests extends AbstractJpaTests {
 			inTransaction(() -> inLock(() -> member.dues++));
 		});
 		assertThat(column("select dues from Member where id = 1")).containsExactly("11");
+	}
+
+	@Test
+	void hiddenRowWithAReferenceToAnyTypeCanBeRestored() {
+		commit("merge into Complaint (id, deleted) values (1, true)");
+		inTransaction(() -> {
+			Complaint complaint = (Complaint) this.entities
+				.createNativeQuery("select * from Complaint", Complaint.class)
+				.getSingleResult();
+			inLock(() -> complaint.deleted = false);
+		});
+		assertThat(column("select deleted from Complaint")).containsExactly("FALSE");
+	}
+
+	@Test
+	void filterDoesNotRemoveElementsFromANamedEntityThatIsFoundAgain() {
+		inView(FACTORY, (view) -> {
+			inTransaction(() -> Hibernate.initialize(view.find(Club.class, 1L).members));
+			view.unwrap(Session.class).enableFilter("active");
+			this.locks.execute(LockSpec.of("club", 1), (lease) -> {
+				inTransaction(() -> view.find(Club.class, 1L).members.clear());
+				return "done";
+			});
+		});
+		assertThat(column("select members_id from Club_Member")).isEmpty();
 	}
 
 	@Test

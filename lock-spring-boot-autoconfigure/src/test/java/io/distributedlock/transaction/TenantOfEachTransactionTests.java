@@ -10,11 +10,13 @@ import io.distributedlock.transaction.Baskets.Item;
 import io.distributedlock.transaction.Baskets.Receipt;
 import io.distributedlock.transaction.Clubs.Locker;
 import io.distributedlock.transaction.Clubs.Trophy;
+import org.hibernate.Session;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.test.system.CapturedOutput;
@@ -34,14 +36,16 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 
 	private boolean tenantIsSet;
 
+	private String schemaWithoutTenant = "PUBLIC";
+
 	@BeforeEach
 	void createDefaultSchema() {
-		commit("create table DefaultItem as select id, 'theirs' sku, 7 stock from Item");
+		commit("create schema Common; create table DefaultItem as select id, 'theirs' sku, 7 stock from Item");
 	}
 
 	@AfterEach
 	void dropDefaultSchema() {
-		commit("drop table DefaultItem");
+		commit("drop table DefaultItem; drop schema Common");
 	}
 
 	@Test
@@ -70,7 +74,7 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 	@Test
 	void findGetsTheRowOfTheTenantIfTheTransactionBeganWithoutOne() {
 		besideDefaultSchema((item) -> inTransaction(() -> named(() -> {
-			this.tenantIsSet = true;
+			setTenant(true);
 			find().stock--;
 		})));
 		assertThat(row()).isEqualTo("sku-a1 99");
@@ -131,6 +135,25 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void writeOfTheCallerFailsIfAnotherWriterHasChangedTheWholeRow() {
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> besideDefaultSchema((item) -> {
+				commit("update Item set sku = 'new', stock = 50");
+				named(() -> assertThat(item.stock).isEqualTo(7));
+				asTenant(() -> item.stock--);
+			}));
+		assertThat(row()).isEqualTo("new 50");
+	}
+
+	@Test
+	void writeFailsIfTheSameSchemaShowsOtherValuesWithoutATenant() {
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> inRequest((sql) -> sql.replace(" Item ", " DefaultItem "),
+					(item) -> named(() -> asTenant(() -> item.stock--))));
+		assertThat(row()).isEqualTo("sku-a1 100");
+	}
+
+	@Test
 	void callerCanRemoveTheEntityAfterTheLock() {
 		besideDefaultSchema((item) -> {
 			named(() -> assertThat(item.stock).isEqualTo(7));
@@ -174,17 +197,27 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 		assertThat(output).doesNotContain(WARNING);
 	}
 
+	@ParameterizedTest
+	@CsvSource({ "49, 49", "0, 49", "100, 100" })
+	void bulkUpdateOfTheLockedCodeDoesNotFailItsWrite(int bulk, int written) {
+		afterBulkUpdate(bulk, (item) -> item.stock = written);
+		assertThat(row()).isEqualTo("sku-a1 " + written);
+	}
+
 	@Test
-	void bulkUpdatesOfTheLockedCodeDoNotFailItsWrite() {
+	void bulkUpdateOfTheLockedCodeDoesNotFailItsRemoval() {
+		afterBulkUpdate(100, this.entities::remove);
+		assertThat(column("select id from Item")).isEmpty();
+	}
+
+	private void afterBulkUpdate(int stock, Consumer<Item> write) {
 		inRequest(UnaryOperator.identity(), (item) -> {
 			commit("update Item set stock = 50");
 			named(() -> asTenant(() -> {
-				this.entities.createQuery("update Item set stock = stock - 1, sku = 'claimed'").executeUpdate();
-				item.stock--;
-				item.sku = "sold";
+				this.entities.createQuery("update Item set stock = " + stock).executeUpdate();
+				write.accept(item);
 			}));
 		});
-		assertThat(row()).isEqualTo("sold 49");
 	}
 
 	@Test
@@ -234,7 +267,7 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 			named(() -> asTenant(() -> item.stock--));
 			commit("update Item set stock = 50");
 			named(() -> assertConflictIn(() -> {
-				this.tenantIsSet = true;
+				setTenant(true);
 				item.stock--;
 			}));
 		});
@@ -318,7 +351,23 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 	}
 
 	private void besideDefaultSchema(Consumer<Item> request) {
-		inRequest((sql) -> sql.replace(" Item ", " DefaultItem "), request);
+		inRequest((sql) -> sql.replace(" Item ", " public.DefaultItem "), (item) -> {
+			this.schemaWithoutTenant = "COMMON";
+			setTenant(false);
+			try {
+				request.accept(item);
+			}
+			finally {
+				this.schemaWithoutTenant = "PUBLIC";
+				setTenant(false);
+			}
+		});
+	}
+
+	private void setTenant(boolean set) {
+		this.tenantIsSet = set;
+		this.entities.unwrap(Session.class)
+			.doWork((connection) -> connection.setSchema(set ? "PUBLIC" : this.schemaWithoutTenant));
 	}
 
 	/**
@@ -337,12 +386,12 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 	}
 
 	private void asTenant(Runnable code) {
-		this.tenantIsSet = true;
+		setTenant(true);
 		try {
 			inTransaction(code);
 		}
 		finally {
-			this.tenantIsSet = false;
+			setTenant(false);
 		}
 	}
 

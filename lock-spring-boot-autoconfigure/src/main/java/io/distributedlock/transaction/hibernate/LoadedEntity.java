@@ -28,6 +28,9 @@ import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
+import org.hibernate.metamodel.mapping.Association;
+import org.hibernate.metamodel.mapping.BasicValuedModelPart;
+import org.hibernate.metamodel.mapping.ForeignKeyDescriptor.Nature;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.persister.entity.UnionSubclassEntityPersister;
 import org.hibernate.property.access.internal.PropertyAccessStrategyBackRefImpl;
@@ -377,11 +380,14 @@ final class LoadedEntity {
 
 	private boolean isInSnapshot(int attribute, @Nullable Object value, @Nullable Object stored) {
 		Type type = this.types[attribute];
-		if (type instanceof ManyToOneType && Value.isKnown(value)) {
+		if (type instanceof ManyToOneType reference && reference.isReferenceToPrimaryKey() && Value.isKnown(value)
+				&& this.persister.getAttributeMapping(attribute) instanceof Association association
+				&& association.getSideNature() == Nature.KEY
+				&& association.getForeignKeyDescriptor().getKeyPart() instanceof BasicValuedModelPart) {
 			// A snapshot has the foreign key in place of the entity
 			return !type.isModified(stored, value, new boolean[0], this.session);
 		}
-		// Hibernate leaves embeddables out of a snapshot
+		// Hibernate leaves embeddables and composite keys out of a snapshot
 		return type.isAssociationType() || type.isComponentType() || isStoredAs(attribute, value, stored, true);
 	}
 

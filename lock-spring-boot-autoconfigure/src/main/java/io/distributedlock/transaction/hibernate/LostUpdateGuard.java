@@ -87,25 +87,23 @@ final class LostUpdateGuard {
 	}
 
 	/**
-	 * Check the values that a reload has brought before the tenant could be set. A write
-	 * fails if the row still has a value from before that reload. A write of locked code
-	 * also fails if it would overwrite any third value. The caller may overwrite other
-	 * writers, as it does without the library.
+	 * Check the values that a reload has brought before the tenant could be set. A
+	 * removal stores none of them, but locked code may have based it on them.
 	 */
 	private void confirm(UnconfirmedReload reload, TrackedEntity entity, @Nullable Object @Nullable [] state) {
 		LoadedEntity loaded = entity.inspect();
 		List<Integer> attributes = reload.attributesOf(loaded, writesOnlyChanges(entity.type()) ? state : null);
-		boolean byLockedCode = entity.wasChangedSince(reload.code());
-		if (!attributes.isEmpty() && reload.code().call().guardsUpdates() && (state != null || byLockedCode)) {
+		if (!attributes.isEmpty() && reload.code().call().guardsUpdates()
+				&& (state != null || entity.wasChangedSince(reload.code()))) {
 			try (StoredRows rows = new StoredRows(this.session)) {
-				LoadedEntity row = readForWrite(rows, entity);
-				if (row != null && attributes.stream()
-					.anyMatch((i) -> loaded.differsFrom(row, i) && (reload.hasFormerValue(row, i)
-							|| (byLockedCode && (state == null || row.lacksValue(i, state[i])))))) {
+				// This check looks for the wrong row, and not for another writer, so it
+				// needs no row lock
+				LoadedEntity row = rows.read(entity.type(), entity.entry().getId(), LockMode.NONE);
+				if (row != null && reload.isRefutedBy(row, loaded, attributes, state)) {
 					throw new OutdatedEntityException(entity,
 							("was reloaded as soon as lock %s was acquired, but the transaction finds other values in its "
-									+ "row. The reload may have run before the tenant was set, or the row has changed "
-									+ "since. Find the entity by its id inside the lock and the transaction before you "
+									+ "row. The reload has probably run before the tenant was set. "
+									+ "Find the entity by its id inside the lock and the transaction before you "
 									+ "change it, or set 'distributed-lock.transaction.reload-entities' to false.")
 								.formatted(reload.code().call().describe()));
 				}
@@ -136,7 +134,8 @@ final class LostUpdateGuard {
 			return false;
 		}
 		try (StoredRows rows = new StoredRows(this.session)) {
-			LoadedEntity row = readForWrite(rows, entity);
+			LoadedEntity row = rows.read(type, entity.entry().getId(),
+					this.session.isTransactionInProgress() ? LockMode.PESSIMISTIC_WRITE : LockMode.NONE);
 			if (row != null) {
 				return entity.inspect().wouldUndoChangeIn(row, partial ? state : null);
 			}
@@ -159,11 +158,6 @@ final class LostUpdateGuard {
 		// transaction began. The unrestricted read then shows no change either.
 		return entity.inspect().wouldUndoChangeInHiddenRow(row, state, partial)
 				|| (!partial && rows.read(entity.type(), entity.entry().getId(), LockMode.NONE) != null);
-	}
-
-	private @Nullable LoadedEntity readForWrite(StoredRows rows, TrackedEntity entity) {
-		return rows.read(entity.type(), entity.entry().getId(),
-				this.session.isTransactionInProgress() ? LockMode.PESSIMISTIC_WRITE : LockMode.NONE);
 	}
 
 	@SuppressWarnings("removal")

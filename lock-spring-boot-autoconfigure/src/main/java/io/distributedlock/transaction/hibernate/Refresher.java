@@ -177,7 +177,7 @@ final class Refresher {
 			}
 			try {
 				if (reason != Reason.NAMED) {
-					LoadedEntity.reloadCollections(current.values(), query);
+					LoadedEntity.reloadCollections(ownersToReload(current, code), query);
 				}
 			}
 			finally {
@@ -190,6 +190,19 @@ final class Refresher {
 		})));
 		problems.forEach(
 				(entity, problem) -> report(code, reason != Reason.ELEMENT || !entity.lacksVersionColumn(), problem));
+	}
+
+	/**
+	 * Return the entities whose collections are reloaded. A named reload has already
+	 * found those of its entity complete, and a filter would now remove elements.
+	 */
+	private List<LoadedEntity> ownersToReload(Map<TrackedEntity, LoadedEntity> current, LockedCode code) {
+		boolean filtered = this.session.getLoadQueryInfluencers().hasEnabledFilters();
+		return current.entrySet()
+			.stream()
+			.filter((each) -> !filtered || each.getKey().isOlderThan(code))
+			.map(Map.Entry::getValue)
+			.toList();
 	}
 
 	private void noteReload(TrackedEntity entity, LoadedEntity before, Reason reason, LockedCode code) {

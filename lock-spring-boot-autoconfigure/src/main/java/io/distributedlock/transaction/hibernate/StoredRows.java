@@ -2,6 +2,7 @@ package io.distributedlock.transaction.hibernate;
 
 import java.sql.PreparedStatement;
 import java.sql.SQLException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -20,6 +21,7 @@ import org.hibernate.graph.GraphSemantic;
 import org.hibernate.graph.spi.RootGraphImplementor;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.persister.entity.UnionSubclassEntityPersister;
+import org.hibernate.type.Type;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.jdbc.core.PreparedStatementCallback;
@@ -104,10 +106,13 @@ final class StoredRows implements AutoCloseable {
 	/**
 	 * Read one row even if a restriction or a filter hides it. This read cannot lock the
 	 * row.
-	 * @return the values of its attributes, or null if there is no such row
+	 * @return the values of its attributes, or null if there is no such row, or it cannot
+	 * be read
 	 */
 	@Nullable Object @Nullable [] readUnrestricted(EntityPersister type, Object id) {
-		return type.getDatabaseSnapshot(id, this.session);
+		// Hibernate fails to take the snapshot of an entity with @Any
+		return Arrays.stream(type.getPropertyTypes()).anyMatch(Type::isAnyType) ? null
+				: type.getDatabaseSnapshot(id, this.session);
 	}
 
 	/**

@@ -296,7 +296,7 @@ final class TrackedEntity {
 	 */
 	void reloadedEarly(LoadedEntity before, LockedCode code) {
 		if (this.unconfirmed == null) {
-			this.unconfirmed = new UnconfirmedReload(code);
+			this.unconfirmed = new UnconfirmedReload(this.session, code);
 		}
 		this.unconfirmed.add(before, inspect());
 	}
