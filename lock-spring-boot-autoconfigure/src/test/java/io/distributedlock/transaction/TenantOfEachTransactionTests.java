@@ -176,20 +176,28 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void onlyTheFirstFindInATransactionReloadsAgain() {
-		inRequest(UnaryOperator.identity(), (item) -> named(() -> {
-			assertThat(queriesOf(this::find)).isZero();
-			asTenant(() -> {
-				assertThat(queriesOf(() -> named(() -> item.stock++))).isZero();
-				item.stock--;
-				assertThat(List.of(queriesOf(this::find), queriesOf(this::find))).containsExactly(1L, 0L);
+	void findCostsAReadOnlyOnceAndOnlyIfTheReloadHasChangedValues() {
+		inRequest(UnaryOperator.identity(), (item) -> {
+			named(() -> asTenant(() -> assertThat(queriesOf(this::find)).isZero()));
+			commit("update Item set stock = 50");
+			named(() -> {
+				assertThat(queriesOf(this::find)).as("outside a transaction").isZero();
+				asTenant(() -> assertThat(List.of(queriesOf(this::find), queriesOf(this::find))).containsExactly(1L,
+						0L));
 			});
-		}));
+		});
+	}
+
+	@Test
+	void findDoesNotApplyABulkUpdateThatTheLockedCodeRepeats() {
+		afterBulkUpdate(49, (item) -> find().stock--);
+		assertThat(row()).isEqualTo("sku-a1 49");
 	}
 
 	@Test
 	void findKeepsAChangeOfTheLockedCodeWithoutAWarning(CapturedOutput output) {
-		inRequest(UnaryOperator.identity(), (item) -> named(() -> asTenant(() -> {
+		commit("update DefaultItem set sku = 'sku-a1', stock = 100");
+		besideDefaultSchema((item) -> named(() -> asTenant(() -> {
 			item.stock--;
 			find().stock--;
 		})));

@@ -91,23 +91,17 @@ final class LostUpdateGuard {
 	 * removal stores none of them, but locked code may have based it on them.
 	 */
 	private void confirm(UnconfirmedReload reload, TrackedEntity entity, @Nullable Object @Nullable [] state) {
-		LoadedEntity loaded = entity.inspect();
-		List<Integer> attributes = reload.attributesOf(loaded, writesOnlyChanges(entity.type()) ? state : null);
+		List<Integer> attributes = reload.attributesOf(entity.inspect(),
+				writesOnlyChanges(entity.type()) ? state : null);
 		if (!attributes.isEmpty() && reload.code().call().guardsUpdates()
-				&& (state != null || entity.wasChangedSince(reload.code()))) {
-			try (StoredRows rows = new StoredRows(this.session)) {
-				// This check looks for the wrong row, and not for another writer, so it
-				// needs no row lock
-				LoadedEntity row = rows.read(entity.type(), entity.entry().getId(), LockMode.NONE);
-				if (row != null && reload.isRefutedBy(row, loaded, attributes, state)) {
-					throw new OutdatedEntityException(entity,
-							("was reloaded as soon as lock %s was acquired, but the transaction finds other values in its "
-									+ "row. The reload has probably run before the tenant was set. "
-									+ "Find the entity by its id inside the lock and the transaction before you "
-									+ "change it, or set 'distributed-lock.transaction.reload-entities' to false.")
-								.formatted(reload.code().call().describe()));
-				}
-			}
+				&& (state != null || entity.wasChangedSince(reload.code()))
+				&& reload.failsWrite(entity, attributes, state)) {
+			throw new OutdatedEntityException(entity,
+					("was reloaded as soon as lock %s was acquired, but the transaction finds other values in its row. "
+							+ "The reload has probably run before the tenant was set. Find the entity by its id inside the "
+							+ "lock and the transaction before you change it, or set "
+							+ "'distributed-lock.transaction.reload-entities' to false.")
+						.formatted(reload.code().call().describe()));
 		}
 		if (reload.confirm(attributes)) {
 			entity.confirmed();

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import org.hibernate.LockMode;
@@ -57,9 +58,8 @@ final class Refresher {
 		for (TrackedEntity entity : NamedEntities.of(call, this.entities)) {
 			boolean fromThisConnection = connected
 					&& (!this.session.isTransactionInProgress() || isFromThisTransaction(entity));
-			if (entity.isOlderThan(code) && entity.canBeNewerFor(code) && inspectAndReport(entity, code).isReloadable()
-					&& !code.hasSnapshot() && (!routed || fromThisConnection) && !entity.isVersioned()
-					&& !entity.entry().isReadOnly()) {
+			if (entity.canBeNewerFor(code) && inspectAndReport(entity, code).isReloadable() && !code.hasSnapshot()
+					&& (!routed || fromThisConnection) && !entity.isVersioned() && !entity.entry().isReadOnly()) {
 				due.add(entity);
 			}
 		}
@@ -97,6 +97,7 @@ final class Refresher {
 	void refreshRead(Collection<TrackedEntity> read, Set<TrackedEntity> locked, @Nullable Runnable query,
 			LockedCode code) {
 		read.forEach((entity) -> entity.askedBy(code));
+		checkReloads(read);
 		List<TrackedEntity> due = read.stream()
 			.filter((entity) -> (entity.canBeNewerFor(code) || locked.contains(entity))
 					&& entity.isRefreshable(inspectAndReport(entity, code)))
@@ -104,13 +105,24 @@ final class Refresher {
 		refresh(due, Reason.READ, query, code);
 		Set<TrackedEntity> seen = new HashSet<>(read);
 		for (List<TrackedEntity> level = List.copyOf(read); !level.isEmpty();) {
-			level = level.stream()
+			List<TrackedEntity> children = level.stream()
 				.filter((owner) -> owner.type().hasCollections() && owner.hasRow() && !owner.isOlderThan(code))
 				.flatMap((owner) -> owner.inspect().children())
 				.flatMap((element) -> Stream.ofNullable(this.entities.find(element)))
+				.toList();
+			checkReloads(children);
+			level = children.stream()
 				.filter((child) -> child.canBeNewerFor(code) && seen.add(child) && child.isRefreshable(child.inspect()))
 				.toList();
 			refresh(level, Reason.ELEMENT, query, code);
+		}
+	}
+
+	private void checkReloads(Collection<TrackedEntity> read) {
+		if (this.session.isTransactionInProgress()
+				&& read.stream().anyMatch((entity) -> entity.unconfirmedReload() != null)) {
+			Supplier<String> schema = UnconfirmedReload.schemaOf(this.session);
+			whileActive(() -> read.forEach((entity) -> entity.checkReload(schema)));
 		}
 	}
 
@@ -119,7 +131,7 @@ final class Refresher {
 		// because the LostUpdateGuard checks them.
 		entity.noteChanges(code);
 		LoadedEntity loaded = entity.inspect();
-		if (!entity.isOlderThan(code) || entity.changedBlindlyBy() != null || entity.lockMode() == LockMode.WRITE
+		if (entity.changedBlindlyBy() != null || entity.lockMode() == LockMode.WRITE
 				|| code.call().isUnderOtherLock()) {
 			return loaded;
 		}
@@ -177,13 +189,14 @@ final class Refresher {
 			}
 			try {
 				if (reason != Reason.NAMED) {
-					LoadedEntity.reloadCollections(ownersToReload(current, code), query);
+					LoadedEntity.reloadCollections(current.values(), query);
 				}
 			}
 			finally {
 				current.keySet().forEach(TrackedEntity::managedAnew);
 			}
-			current.forEach((entity, before) -> noteReload(entity, before, reason, code));
+			Supplier<String> schema = UnconfirmedReload.schemaOf(this.session);
+			current.forEach((entity, before) -> noteReload(entity, before, reason, code, schema));
 			if (anyChanged) {
 				LoadedEntity.rehashSets(this.session);
 			}
@@ -192,22 +205,10 @@ final class Refresher {
 				(entity, problem) -> report(code, reason != Reason.ELEMENT || !entity.lacksVersionColumn(), problem));
 	}
 
-	/**
-	 * Return the entities whose collections are reloaded. A named reload has already
-	 * found those of its entity complete, and a filter would now remove elements.
-	 */
-	private List<LoadedEntity> ownersToReload(Map<TrackedEntity, LoadedEntity> current, LockedCode code) {
-		boolean filtered = this.session.getLoadQueryInfluencers().hasEnabledFilters();
-		return current.entrySet()
-			.stream()
-			.filter((each) -> !filtered || each.getKey().isOlderThan(code))
-			.map(Map.Entry::getValue)
-			.toList();
-	}
-
-	private void noteReload(TrackedEntity entity, LoadedEntity before, Reason reason, LockedCode code) {
+	private void noteReload(TrackedEntity entity, LoadedEntity before, Reason reason, LockedCode code,
+			Supplier<String> schema) {
 		if (reason == Reason.NAMED && !isFromThisTransaction(entity)) {
-			entity.reloadedEarly(before, code);
+			entity.reloadedEarly(before, code, schema.get());
 		}
 		else if (this.session.isTransactionInProgress() && !entity.keepsRow(before)) {
 			entity.confirmed();

@@ -3,6 +3,7 @@ package io.distributedlock.transaction.hibernate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.Supplier;
 
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
@@ -144,16 +145,15 @@ final class TrackedEntity {
 	}
 
 	/**
-	 * Return whether the entity is older than the locks of some code, or has an
-	 * {@link UnconfirmedReload}, and a plain query may return newer data. That is not so
-	 * if the entity was read from the current snapshot, or with a locking read that has
-	 * seen past it. An entity with an optimistic lock mode is left out, because the check
-	 * at the commit must see its version as it was.
+	 * Return whether the entity is older than the locks of some code, and a plain query
+	 * may return newer data. That is not so if the entity was read from the current
+	 * snapshot, or with a locking read that has seen past it. An entity with an
+	 * optimistic lock mode is left out, because the check at the commit must see its
+	 * version as it was.
 	 */
 	boolean canBeNewerFor(LockedCode code) {
 		LockMode mode = lockMode();
-		boolean due = isOlderThan(code) || (this.unconfirmed != null && this.session.isTransactionInProgress());
-		return due && (!code.hasSnapshot() || mode == LockMode.NONE) && mode != LockMode.OPTIMISTIC
+		return isOlderThan(code) && (!code.hasSnapshot() || mode == LockMode.NONE) && mode != LockMode.OPTIMISTIC
 				&& mode != LockMode.OPTIMISTIC_FORCE_INCREMENT;
 	}
 
@@ -294,11 +294,29 @@ final class TrackedEntity {
 	 * Note that the entity was reloaded before its transaction could set a tenant.
 	 * @param before the entity as it was
 	 */
-	void reloadedEarly(LoadedEntity before, LockedCode code) {
+	void reloadedEarly(LoadedEntity before, LockedCode code, String schema) {
 		if (this.unconfirmed == null) {
 			this.unconfirmed = new UnconfirmedReload(this.session, code);
 		}
-		this.unconfirmed.add(before, inspect());
+		this.unconfirmed.add(before, inspect(), schema);
+	}
+
+	/**
+	 * Check an unconfirmed reload for a transaction that has found the entity, and let
+	 * the entity count as old if it fails. One with changes is left to the guard.
+	 * @param schema the schema of that transaction
+	 */
+	void checkReload(Supplier<String> schema) {
+		UnconfirmedReload reload = this.unconfirmed;
+		if (reload == null || !hasRow() || inspect().hasChangedAttribute() || inspect().hasChangedCollection()) {
+			return;
+		}
+		if (reload.failsFind(this, schema.get())) {
+			this.readAt = 0;
+		}
+		else {
+			confirmed();
+		}
 	}
 
 	/**
