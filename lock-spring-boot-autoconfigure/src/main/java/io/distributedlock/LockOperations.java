@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * lease that was granted meanwhile is released. <b>Only that future counts.</b> If a
  * dependent future times out or is cancelled, or {@code get} times out, the wait goes on.
  * The code that would release the lease may then never run, and the lock stays taken.
- * {@link #executeAsync} releases its lock in these cases, too.
+ * {@link #executeAsync} releases its lock in these cases, too, when its action has ended.
  * <p>
  * All methods check their {@link LockSpec} first, and leave nothing behind if they throw
  * an exception.

@@ -31,8 +31,10 @@ import org.springframework.util.ClassUtils;
  * commit.
  * <p>
  * In an outage, the delay must not grow with the number of writes. So a thread that has
- * waited in vain leaves its further writes to the same Redis to the release, which waits
- * for all of them at once. Other holders and other servers are not affected.
+ * waited in vain for one time-out in all leaves its further writes to the same Redis to
+ * the release, which waits for all of them at once. Such writes can overtake each other,
+ * so the thread waits again as soon as that Redis is back. Other holders and other
+ * servers are not affected.
  */
 final class CacheWrites implements PendingWrites {
 
@@ -78,22 +80,42 @@ final class CacheWrites implements PendingWrites {
 	 * @param redis stands for the server, and is compared by identity
 	 */
 	void add(Object redis, String cache, CompletableFuture<?> reply) {
-		Write write = new Write(redis, cache, reply, this.clock.getAsLong(), Thread.currentThread(), false);
-		if (LockLease.current().isPresent() && mayBlock() && !hasWaitedInVain(redis)) {
-			if (!end(write).join()) {
-				this.pending.add(new Write(redis, cache, reply, write.start(), write.thread(), true));
-			}
+		Write write = new Write(redis, cache, reply, this.clock.getAsLong(), Thread.currentThread(), 0);
+		CompletionStage<?> stage = reply;
+		Write earlier = awaitedInVain(redis);
+		long waited = (earlier != null) ? earlier.waitedInVain() : 0;
+		if (earlier != null && earlier.reply().isDone()) {
+			// While the earlier write is unanswered, a success proves nothing, because it
+			// may come from another node of a Cluster
+			stage.thenRun(() -> this.pending.remove(earlier));
 		}
-		else {
+		if (LockLease.current().isEmpty() || !mayBlock() || waited >= this.timeout.toNanos()) {
 			this.pending.add(write);
-			CompletionStage<?> stage = reply;
 			stage.whenComplete((result, failure) -> this.pending.remove(write));
+		}
+		else if (!end(write).join()) {
+			long more = reply.isDone() ? Math.max(this.clock.getAsLong() - write.start(), 1) : this.timeout.toNanos();
+			Write inVain = new Write(redis, cache, reply, write.start(), write.thread(), waited + more);
+			if (earlier != null) {
+				this.pending.remove(earlier);
+			}
+			this.pending.add(inVain);
+			stage.thenRun(() -> this.pending.remove(inVain));
 		}
 	}
 
-	private boolean hasWaitedInVain(Object redis) {
+	/**
+	 * Return the latest write to a Redis for which this thread has waited in vain.
+	 */
+	private @Nullable Write awaitedInVain(Object redis) {
+		if (LockLease.current().isEmpty()) {
+			return null;
+		}
 		this.pending.removeIf((write) -> write.inVain() && isForgotten(write));
-		return this.pending.stream().anyMatch((write) -> write.inVain() && write.isOwn() && write.redis() == redis);
+		return this.pending.stream()
+			.filter((write) -> write.inVain() && write.isOwn() && write.redis() == redis)
+			.findAny()
+			.orElse(null);
 	}
 
 	private boolean isForgotten(Write write) {
@@ -153,10 +175,16 @@ final class CacheWrites implements PendingWrites {
 	 * @param reply the reply of the server
 	 * @param start when the write began
 	 * @param thread the thread that began it
-	 * @param inVain whether that thread has waited for it without a confirmation
+	 * @param waitedInVain the nanoseconds for which that thread has waited without a
+	 * confirmation, for this write and earlier ones, or 0 if it has not waited for this
+	 * one
 	 */
 	private record Write(Object redis, String cache, CompletableFuture<?> reply, long start, Thread thread,
-			boolean inVain) {
+			long waitedInVain) {
+
+		boolean inVain() {
+			return this.waitedInVain > 0;
+		}
 
 		boolean isOwn() {
 			return this.thread == Thread.currentThread();

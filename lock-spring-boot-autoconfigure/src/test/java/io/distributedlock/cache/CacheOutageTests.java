@@ -1,6 +1,7 @@
 package io.distributedlock.cache;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -65,6 +66,49 @@ class CacheOutageTests {
 	}
 
 	@Test
+	void holderWaitsAgainOnceTheOverdueWriteIsConfirmed() {
+		try (LockLease lease = this.locks.acquire(LockSpec.of("prices"))) {
+			Reply overdue = write(this.redis, "prices");
+			write(this.redis, "prices").complete(null);
+			assertThat(write(this.redis, "prices").isAwaited()).as("after the reply of another node").isFalse();
+			overdue.complete(null);
+			assertThat(write(this.redis, "prices").isAwaited()).isTrue();
+		}
+	}
+
+	@Test
+	void holderWaitsAgainOnceAWriteSucceedsAfterTheOverdueOneHasFailed() {
+		try (LockLease lease = this.locks.acquire(LockSpec.of("prices"))) {
+			write(this.redis, "prices").completeExceptionally(new TimeoutException());
+			write(this.redis, "prices").complete(null);
+			assertThat(write(this.redis, "prices").isAwaited()).isTrue();
+		}
+	}
+
+	@Test
+	void failuresCountByTheTimeThatTheyHaveTaken() {
+		CacheWrites patient = new CacheWrites(Duration.ofSeconds(5), this.now::get);
+		List<Boolean> awaited = new ArrayList<>();
+		try (LockLease lease = this.locks.acquire(LockSpec.of("prices"))) {
+			for (int i = 0; i < 5; i++) {
+				Reply reply = new Reply() {
+
+					@Override
+					public CompletableFuture<Void> copy() {
+						CacheOutageTests.this.now.addAndGet(TimeUnit.SECONDS.toNanos(2));
+						completeExceptionally(new TimeoutException());
+						return super.copy();
+					}
+
+				};
+				patient.add(this.redis, "prices", reply);
+				awaited.add(reply.isAwaited());
+			}
+		}
+		assertThat(awaited).containsExactly(true, true, true, false, false);
+	}
+
+	@Test
 	void holderStillWaitsForAnotherRedis() {
 		try (LockLease lease = this.locks.acquire(LockSpec.of("prices"))) {
 			write(this.redis, "prices");
@@ -105,7 +149,7 @@ class CacheOutageTests {
 	 * A reply that never comes. A wait for it begins with a copy, which gets the time
 	 * limit.
 	 */
-	private static final class Reply extends CompletableFuture<Void> {
+	private static class Reply extends CompletableFuture<Void> {
 
 		private volatile boolean awaited;
 
