@@ -15,6 +15,7 @@ import org.apache.commons.logging.LogFactory;
 import org.hibernate.LockMode;
 import org.hibernate.dialect.CockroachDialect;
 import org.hibernate.dialect.Dialect;
+import org.hibernate.dialect.MySQLDialect;
 import org.hibernate.dialect.PostgreSQLDialect;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.exception.SQLGrammarException;
@@ -103,8 +104,21 @@ final class MappedTables {
 	private static boolean endsTransactionOnFailure(SessionImplementor session) {
 		Dialect dialect = session.getJdbcServices().getDialect();
 		// Under JTA, the read is not probed, because JTA allows no savepoint
-		return (dialect instanceof PostgreSQLDialect || dialect instanceof CockroachDialect)
-				&& !session.getTransactionCoordinator().getTransactionCoordinatorBuilder().isJta();
+		return (dialect instanceof PostgreSQLDialect || dialect instanceof CockroachDialect) && !usesJta(session);
+	}
+
+	/**
+	 * Return whether a read must not use auto-commit. PostgreSQL returns a large object
+	 * only inside a transaction. And a router in front of it, MySQL or MariaDB may send
+	 * all other reads to a replica that lacks the last holder's write.
+	 */
+	private static boolean needsTransaction(SessionImplementor session) {
+		return endsTransactionOnFailure(session)
+				|| (session.getJdbcServices().getDialect() instanceof MySQLDialect && !usesJta(session));
+	}
+
+	private static boolean usesJta(SessionImplementor session) {
+		return session.getTransactionCoordinator().getTransactionCoordinatorBuilder().isJta();
 	}
 
 	/**
@@ -119,10 +133,11 @@ final class MappedTables {
 	}
 
 	/**
-	 * Run a read whose failure leaves the connection usable.
+	 * Run a read in a transaction where it needs one, and so that its failure leaves the
+	 * connection usable.
 	 */
 	private static void runIsolated(SessionImplementor session, Runnable read) {
-		if (!endsTransactionOnFailure(session)) {
+		if (!needsTransaction(session)) {
 			read.run();
 			return;
 		}
@@ -131,8 +146,11 @@ final class MappedTables {
 			if (connection.getAutoCommit()) {
 				runInOwnTransaction(connection, read);
 			}
-			else {
+			else if (endsTransactionOnFailure(session)) {
 				runBehindSavepoint(connection, read);
+			}
+			else {
+				read.run();
 			}
 		}
 		catch (SQLException ex) {
@@ -140,9 +158,6 @@ final class MappedTables {
 		}
 	}
 
-	/**
-	 * PostgreSQL returns a large object only inside a transaction.
-	 */
 	private static void runInOwnTransaction(Connection connection, Runnable read) throws SQLException {
 		connection.setAutoCommit(false);
 		try {
