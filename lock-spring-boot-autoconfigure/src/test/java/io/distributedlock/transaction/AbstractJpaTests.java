@@ -57,7 +57,8 @@ abstract class AbstractJpaTests {
 
 	static final HikariDataSource POOL = pool();
 
-	static final Class<?>[] TYPES = Stream.of(Baskets.class, Clubs.class, Columns.class, Courses.class, Teams.class)
+	static final Class<?>[] TYPES = Stream
+		.of(Baskets.class, Clubs.class, Columns.class, Courses.class, Loans.class, Teams.class)
 		.flatMap((fixture) -> Stream.of(fixture.getDeclaredClasses()))
 		.toArray(Class<?>[]::new);
 

@@ -95,7 +95,7 @@ class GuardedRowsTests extends AbstractJpaTests {
 		return locked.get(0);
 	}
 
-	private static boolean hasLockedRow(String table) {
+	static boolean hasLockedRow(String table) {
 		// Spring's template would use the connection of the transaction
 		try (Connection other = POOL.getConnection(); Statement statement = other.createStatement()) {
 			return !statement.executeQuery("select 1 from " + table + " for update skip locked").next();

@@ -1,13 +1,13 @@
 package io.distributedlock.transaction.hibernate;
 
 import java.sql.PreparedStatement;
+import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 
-import jakarta.persistence.EntityManager;
 import org.hibernate.CacheMode;
 import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
@@ -17,8 +17,8 @@ import org.hibernate.SessionFactory;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
-import org.hibernate.graph.GraphSemantic;
-import org.hibernate.graph.spi.RootGraphImplementor;
+import org.hibernate.metamodel.mapping.TableDetails;
+import org.hibernate.persister.entity.AbstractEntityPersister;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.persister.entity.UnionSubclassEntityPersister;
 import org.hibernate.type.Type;
@@ -39,6 +39,8 @@ final class StoredRows implements AutoCloseable {
 
 	private final SessionImplementor session;
 
+	private final EmptyGraph graph;
+
 	StoredRows(SessionImplementor original) {
 		// The variable is a SessionFactory, because only that type has the same
 		// withOptions() in all versions of Hibernate
@@ -51,6 +53,7 @@ final class StoredRows implements AutoCloseable {
 		this.session = (SessionImplementor) ((tenant != null) ? builder.tenantIdentifier(tenant) : builder)
 			.openSession();
 		this.session.setCacheMode(CacheMode.IGNORE);
+		this.graph = new EmptyGraph(this.session);
 		this.originalModes = SessionModes.suspend(original);
 	}
 
@@ -60,7 +63,7 @@ final class StoredRows implements AutoCloseable {
 	@SuppressWarnings("removal")
 	void readAll(EntityPersister type, List<Object> ids) {
 		// Hibernate 7.4 does not apply the session's cache mode to this load
-		withoutAssociations(type,
+		this.graph.read(type,
 				() -> this.session.byMultipleIds(type.getEntityName())
 					.with(CacheMode.IGNORE)
 					.withBatchSize(BATCH_SIZE)
@@ -73,20 +76,11 @@ final class StoredRows implements AutoCloseable {
 	 * @return the row, or null if there is none
 	 */
 	@Nullable LoadedEntity read(EntityPersister type, Object id, LockMode mode) {
-		if (mode != LockMode.NONE && type instanceof UnionSubclassEntityPersister union && union.hasSubclasses()) {
-			// Lock the row in its own table first. Hibernate reads this type from a union
-			// of tables, which cannot be locked.
-			execute(this.session,
-					"select 1 from %s where %s=?%s".formatted(type.getMappedTableDetails().getTableName(),
-							String.join("=? and ", union.getIdentifierColumnNames()),
-							this.session.getJdbcServices().getDialect().getForUpdateString()),
-					(statement) -> {
-						type.getIdentifierType().nullSafeSet(statement, id, 1, this.session);
-						return statement.execute();
-					});
+		if (mode != LockMode.NONE && type instanceof AbstractEntityPersister tables && !canLockWhileReading(tables)) {
+			lockEachTable(tables, id);
 			return read(type, id, LockMode.NONE);
 		}
-		Runnable load = () -> withoutAssociations(type, () -> type.load(id, null, mode, this.session));
+		Runnable load = () -> this.graph.read(type, () -> type.load(id, null, mode, this.session));
 		load.run();
 		PersistenceContext context = this.session.getPersistenceContextInternal();
 		EntityKey key = this.session.generateEntityKey(id, type);
@@ -101,6 +95,50 @@ final class StoredRows implements AutoCloseable {
 			load.run();
 		}
 		return get(type, id);
+	}
+
+	/**
+	 * Return whether one query can read and lock an entity. No database locks a union of
+	 * tables, and some lock no outer join. Hibernate's own substitute is of no use: it
+	 * misses secondary tables in 6.6, and fails for several mappings in 7.
+	 */
+	@SuppressWarnings({ "deprecation", "removal" })
+	private boolean canLockWhileReading(AbstractEntityPersister type) {
+		if (type instanceof UnionSubclassEntityPersister && type.hasSubclasses()) {
+			return false;
+		}
+		return this.session.getJdbcServices().getDialect().supportsOuterJoinForUpdate()
+				|| (type.getSubclassTableSpan() == 1 && this.graph.fits(type));
+	}
+
+	/**
+	 * Lock the rows of an entity in the order in which Hibernate writes them. A further
+	 * table that it never updates is left out, because it may be a view that cannot be
+	 * locked.
+	 */
+	private void lockEachTable(AbstractEntityPersister type, Object id) {
+		type.forEachMutableTable((table) -> {
+			if (table.isIdentifierTable()
+					|| Arrays.stream(table.getAttributeIndexes()).anyMatch((i) -> type.getPropertyUpdateability()[i])) {
+				lock(table, type, id);
+			}
+		});
+	}
+
+	private void lock(TableDetails table, EntityPersister type, Object id) {
+		String key = table.getKeyDetails()
+			.getKeyColumns()
+			.stream()
+			.map((column) -> column.getColumnName() + "=?")
+			.collect(Collectors.joining(" and "));
+		String sql = "select 1 from %s where %s%s".formatted(table.getTableName(), key,
+				this.session.getJdbcServices().getDialect().getForUpdateString());
+		execute(this.session, sql, (statement) -> {
+			type.getIdentifierType().nullSafeSet(statement, id, 1, this.session);
+			try (ResultSet rows = statement.executeQuery()) {
+				return rows.next();
+			}
+		});
 	}
 
 	/**
@@ -123,26 +161,6 @@ final class StoredRows implements AutoCloseable {
 		return (row != null && Hibernate.isInitialized(row)
 				&& type.equals(this.session.getPersistenceContextInternal().getEntry(row).getPersister()))
 						? new LoadedEntity(this.session, row) : null;
-	}
-
-	/**
-	 * Run a read with an empty fetch graph. That avoids joins, whose rows a locking read
-	 * would lock, too.
-	 */
-	private void withoutAssociations(EntityPersister type, Runnable read) {
-		if (!Map.class.isAssignableFrom(type.getMappedClass())) {
-			EntityManager entityManager = this.session;
-			this.session.getLoadQueryInfluencers()
-				.getEffectiveEntityGraph()
-				.applyGraph((RootGraphImplementor<?>) entityManager.createEntityGraph(type.getMappedClass()),
-						GraphSemantic.FETCH);
-		}
-		try {
-			read.run();
-		}
-		finally {
-			this.session.getLoadQueryInfluencers().getEffectiveEntityGraph().clear();
-		}
 	}
 
 	/**

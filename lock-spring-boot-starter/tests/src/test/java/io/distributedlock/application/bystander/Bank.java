@@ -56,13 +56,15 @@ final class Bank implements AutoCloseable {
 		this.pool.setJdbcUrl(url);
 		this.database = new JdbcTemplate(this.pool);
 		LocalContainerEntityManagerFactoryBean jpa = new LocalContainerEntityManagerFactoryBean();
-		jpa.setDataSource(new RecordingDataSource(this.pool, this.trace::add));
+		jpa.setDataSource(new RecordingDataSource(new LaggingReplica(this.pool), this.trace::add));
 		jpa.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
 		jpa.setManagedTypes(PersistenceManagedTypes
 			.of(Stream.of(Books.class.getDeclaredClasses()).map(Class::getName).toArray(String[]::new)));
 		jpa.setJpaPropertyMap(Map.of("hibernate.hbm2ddl.auto", "create-only"));
 		jpa.afterPropertiesSet();
-		this.database.execute("drop table report");
+		this.database.batchUpdate("drop table report", "drop table loan_total",
+				"create view loan_total as select id, count(*) as notes from loan_note group by id",
+				"create view ticket_replica as select id, 0 as sold from ticket");
 		this.factory = jpa.getObject();
 		this.entities = SharedEntityManagerCreator.createSharedEntityManager(this.factory);
 		this.transactions = new JpaTransactionManager(this.factory);

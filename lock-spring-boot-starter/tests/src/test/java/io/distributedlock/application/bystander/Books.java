@@ -26,6 +26,7 @@ import jakarta.persistence.OneToMany;
 import jakarta.persistence.OrderBy;
 import jakarta.persistence.PrePersist;
 import jakarta.persistence.PreUpdate;
+import jakarta.persistence.SecondaryTable;
 import jakarta.persistence.Version;
 import org.hibernate.Hibernate;
 import org.hibernate.annotations.Immutable;
@@ -279,6 +280,70 @@ final class Books {
 		int uses;
 
 		boolean deleted;
+
+	}
+
+	/**
+	 * Its table has a {@link LaggingReplica}.
+	 */
+	@Entity(name = "ticket")
+	static class Ticket {
+
+		@Id
+		long id;
+
+		int sold;
+
+	}
+
+	/**
+	 * Has an optional secondary table, and a secondary view that cannot be locked.
+	 */
+	@Entity(name = "loan")
+	@SecondaryTable(name = "loan_note")
+	@SecondaryTable(name = "loan_total")
+	static class Loan {
+
+		@Id
+		long id;
+
+		int paid;
+
+		@Column(table = "loan_note")
+		String remark;
+
+		@Column(table = "loan_total", insertable = false, updatable = false)
+		Long notes;
+
+	}
+
+	@Entity(name = "coin")
+	static class Coin {
+
+		@Id
+		long id;
+
+		int uses;
+
+		@ManyToOne
+		Mint mint;
+
+	}
+
+	@Entity(name = "mint")
+	static class Mint {
+
+		@Id
+		long id;
+
+		String city;
+
+		private Mint() {
+		}
+
+		Mint(long id) {
+			this.id = id;
+		}
 
 	}
 

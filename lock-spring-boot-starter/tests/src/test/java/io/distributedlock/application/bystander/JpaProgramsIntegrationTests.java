@@ -1,12 +1,17 @@
 package io.distributedlock.application.bystander;
 
 import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -18,14 +23,18 @@ import io.distributedlock.application.bystander.Books.Account;
 import io.distributedlock.application.bystander.Books.Bill;
 import io.distributedlock.application.bystander.Books.Booking;
 import io.distributedlock.application.bystander.Books.Card;
+import io.distributedlock.application.bystander.Books.Coin;
 import io.distributedlock.application.bystander.Books.Customer;
 import io.distributedlock.application.bystander.Books.Fee;
 import io.distributedlock.application.bystander.Books.Fine;
+import io.distributedlock.application.bystander.Books.Loan;
 import io.distributedlock.application.bystander.Books.Report;
+import io.distributedlock.application.bystander.Books.Ticket;
 import io.distributedlock.application.database.DatabaseServer;
 import jakarta.persistence.LockModeType;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -43,6 +52,7 @@ import org.springframework.transaction.TransactionDefinition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.awaitility.Awaitility.await;
 
 /**
  * Tests that a lock changes nothing in a JPA program that it does not protect, and that a
@@ -306,6 +316,89 @@ class JpaProgramsIntegrationTests {
 			this.bank.counter.serve(0, report, () -> account().balance += (int) report.total);
 		});
 		assertThat(balance()).isEqualTo(7);
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	@Tag("hibernate")
+	void namedReloadReadsThePrimary(boolean found) {
+		Assumptions.assumeTrue(this.server != null, "On H2, a reload has no transaction of its own");
+		this.bank.database.batchUpdate("delete from ticket", "insert into ticket (id, sold) values (1, 1)");
+		this.bank.inRequest(() -> {
+			Ticket early = this.bank.entities.find(Ticket.class, 1L);
+			assertThat(early.sold).as("on the replica").isZero();
+			serve(early, () -> (found ? this.bank.entities.find(Ticket.class, 1L) : early).sold++);
+			assertThat(this.bank.entities.createQuery("select sold from ticket").getSingleResult())
+				.as("the application still reads the replica")
+				.isEqualTo(0);
+		});
+		assertThat(this.bank.database.queryForObject("select sold from ticket", Integer.class)).isEqualTo(2);
+	}
+
+	@Test
+	@Tag("hibernate")
+	void guardAcceptsAMissingSecondaryRowAndASecondaryView() {
+		insertLoan();
+		this.bank.inRequest(() -> {
+			Loan loan = this.bank.entities.find(Loan.class, 1L);
+			serve("nothing", () -> loan.paid++);
+		});
+		assertThat(this.bank.database.queryForObject("select paid from loan", Integer.class)).isOne();
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "update loan set paid = 5", "update loan_note set remark = 'theirs'" })
+	@Tag("hibernate")
+	void guardWaitsForAnUncommittedWriterOfEachTable(String write) throws SQLException {
+		Assumptions.assumeTrue(this.server != null, "On H2, Hibernate 6.6 locks no secondary table");
+		insertLoan();
+		this.bank.database.update("insert into loan_note (id, remark) values (1, 'old')");
+		try (Connection other = this.bank.database.getDataSource().getConnection();
+				Statement writer = other.createStatement()) {
+			other.setAutoCommit(false);
+			writer.execute(write);
+			Future<?> request = this.clients.submit(() -> this.bank.inRequest(() -> {
+				Loan loan = this.bank.entities.find(Loan.class, 1L);
+				serve("nothing", () -> {
+					loan.paid++;
+					loan.remark += " and ours";
+				});
+			}));
+			await().atMost(Duration.ofMinutes(1)).until(() -> request.isDone() || hasBlockedStatement());
+			other.commit();
+			assertThatExceptionOfType(ExecutionException.class).isThrownBy(request::get)
+				.withCauseInstanceOf(ConcurrencyFailureException.class);
+		}
+	}
+
+	private void insertLoan() {
+		this.bank.database.batchUpdate("delete from loan_note", "delete from loan",
+				"insert into loan (id, paid) values (1, 0)");
+	}
+
+	private boolean hasBlockedStatement() {
+		return !this.bank.database
+			.queryForList(this.server.url().contains("postgresql") ? "select 1 from pg_locks where not granted"
+					: "show status where variable_name = 'Innodb_row_lock_current_waits' and value > 0")
+			.isEmpty();
+	}
+
+	@Test
+	@Tag("hibernate")
+	void guardChecksAnEntityThatRefersToAClassWithAPrivateConstructor() {
+		this.bank.database.batchUpdate("insert into mint (id) values (1)",
+				"insert into coin (id, uses, mint_id) values (1, 0, 1)");
+		this.bank.inRequest(() -> {
+			Coin coin = this.bank.entities.find(Coin.class, 1L);
+			serve("nothing", () -> coin.uses++);
+		});
+		assertThatExceptionOfType(snapshotFailure())
+			.isThrownBy(() -> this.bank.inTransaction(TransactionDefinition.ISOLATION_REPEATABLE_READ, () -> {
+				Coin coin = this.bank.entities.find(Coin.class, 1L);
+				this.bank.database.update("update coin set uses = uses + 5");
+				this.bank.counter.serve(0, "nothing", () -> coin.uses++);
+			}));
+		assertThat(this.bank.database.queryForObject("select uses from coin", Integer.class)).isEqualTo(6);
 	}
 
 	private Account account() {
