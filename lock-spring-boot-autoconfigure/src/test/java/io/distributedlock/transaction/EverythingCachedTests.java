@@ -50,6 +50,11 @@ class EverythingCachedTests {
 	}
 
 	@Nested
+	class DriverWithoutSchema extends DriverWithoutSchemaTests {
+
+	}
+
+	@Nested
 	class EntityReload extends EntityReloadTests {
 
 	}
@@ -100,6 +105,11 @@ class EverythingCachedTests {
 	}
 
 	@Nested
+	class ReturningValues extends ReturningValuesTests {
+
+	}
+
+	@Nested
 	class SeveralLockedCalls extends SeveralLockedCallsTests {
 
 	}
@@ -111,6 +121,11 @@ class EverythingCachedTests {
 
 	@Nested
 	class TenantOfEachTransaction extends TenantOfEachTransactionTests {
+
+	}
+
+	@Nested
+	class UnusualMappings extends UnusualMappingsTests {
 
 	}
 

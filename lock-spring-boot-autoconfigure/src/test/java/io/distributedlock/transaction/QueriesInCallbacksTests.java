@@ -12,6 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.boot.test.system.CapturedOutput;
+
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
@@ -63,15 +65,16 @@ class QueriesInCallbacksTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void guardChecksTheValuesOfAReloadDuringWhichAQueryRan() {
+	void guardChecksTheValuesOfAReloadDuringWhichAQueryRan(CapturedOutput output) {
 		inView(FACTORY, (view) -> {
 			Poster poster = this.transaction.execute((status) -> poster(1));
 			commit("update Poster set copies = 7");
-			assertConflictIn(() -> inLock(() -> this.locks.execute(LockSpec.of("poster", 1), (lease) -> {
+			inTransaction(() -> inLock(() -> this.locks.execute(LockSpec.of("poster", 1), (lease) -> {
 				commit("update Poster set copies = 100");
 				return poster.copies--;
 			})));
 		});
+		assertThat(output).containsOnlyOnce(WARNING).contains("has set it back");
 	}
 
 	private void changeBothPosters() {

@@ -146,11 +146,18 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void writeFailsIfTheSameSchemaShowsOtherValuesWithoutATenant() {
-		assertThatExceptionOfType(OptimisticLockingFailureException.class)
-			.isThrownBy(() -> inRequest((sql) -> sql.replace(" Item ", " DefaultItem "),
-					(item) -> named(() -> asTenant(() -> item.stock--))));
-		assertThat(row()).isEqualTo("sku-a1 100");
+	void writeWarnsIfTheSameSchemaShowsOtherValuesWithoutATenant(CapturedOutput output) {
+		inRequest((sql) -> sql.replace(" Item ", " DefaultItem "), (item) -> named(() -> asTenant(() -> item.stock--)));
+		assertThat(row()).isEqualTo("theirs 6");
+		assertThat(output).containsOnlyOnce(WARNING).contains("item::1", "tenant");
+	}
+
+	@Test
+	void findGetsTheRowOfTheTenantIfTheSameSchemaShowsOtherValuesWithoutOne(CapturedOutput output) {
+		inRequest((sql) -> sql.replace(" Item ", " DefaultItem "),
+				(item) -> named(() -> asTenant(() -> find().stock--)));
+		assertThat(row()).isEqualTo("sku-a1 99");
+		assertThat(output).doesNotContain(WARNING);
 	}
 
 	@Test
@@ -240,7 +247,7 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 	}
 
 	@Test
-	void eachColumnOfADynamicUpdateIsCheckedWhenItIsWritten() {
+	void eachColumnOfADynamicUpdateIsCheckedWhenItIsWritten(CapturedOutput output) {
 		commit("merge into Locker (id, uses, rent, deleted) values (1, 0, 10, false)");
 		inView(FACTORY, (view) -> {
 			Locker locker = view.find(Locker.class, 1L);
@@ -248,10 +255,12 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 			this.locks.execute(LockSpec.of("locker", 1), (lease) -> {
 				commit("update Locker set rent = 10");
 				inTransaction(() -> locker.uses++);
-				return assertConflictIn(() -> locker.rent++);
+				assertThat(output).doesNotContain(WARNING);
+				return this.transaction.execute((status) -> locker.rent++);
 			});
 		});
-		assertThat(column("select uses || ' ' || rent from Locker")).containsExactly("2 10");
+		assertThat(column("select uses || ' ' || rent from Locker")).containsExactly("2 21");
+		assertThat(output).containsOnlyOnce(WARNING);
 	}
 
 	@ParameterizedTest

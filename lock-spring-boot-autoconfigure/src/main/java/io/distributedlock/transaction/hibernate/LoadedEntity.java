@@ -399,6 +399,27 @@ final class LoadedEntity {
 	}
 
 	/**
+	 * Return whether an attribute was read with null in place of a reference that the row
+	 * has.
+	 */
+	boolean lacksReferenceOf(LoadedEntity row, int attribute) {
+		return lacksReference(this.types[attribute], this.stored[attribute], row.storedValue(attribute, this));
+	}
+
+	private static boolean lacksReference(Type type, @Nullable Object mine, @Nullable Object theirs) {
+		if (theirs == null || theirs == UNFETCHED || mine == UNFETCHED) {
+			return false;
+		}
+		if (type instanceof ComponentType component) {
+			return IntStream.range(0, component.getSubtypes().length)
+				.anyMatch((i) -> lacksReference(component.getSubtypes()[i],
+						(mine != null) ? component.getPropertyValue(mine, i) : null,
+						component.getPropertyValue(theirs, i)));
+		}
+		return mine == null && (type.isEntityType() || type.isAnyType());
+	}
+
+	/**
 	 * Return the attributes that an update includes.
 	 * @param state the new values if only changed columns are written, or else null
 	 */

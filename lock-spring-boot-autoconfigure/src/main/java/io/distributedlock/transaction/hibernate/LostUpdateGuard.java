@@ -3,6 +3,7 @@ package io.distributedlock.transaction.hibernate;
 import java.util.List;
 import java.util.Optional;
 
+import io.distributedlock.transaction.hibernate.UnconfirmedReload.Finding;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
@@ -20,6 +21,10 @@ final class LostUpdateGuard {
 
 	private static final String SWITCH = " If the last write should win, set "
 			+ "'distributed-lock.transaction.lost-update-guard' to false.";
+
+	private static final String CAUSES_OF_FORMER_VALUE = "Either a query or another transaction has set it back since, "
+			+ "or the reload has run before the tenant was set, and has read wrong data. In both cases, find the entity "
+			+ "by its id first, inside the lock and the transaction.";
 
 	private final SessionImplementor session;
 
@@ -94,17 +99,34 @@ final class LostUpdateGuard {
 		List<Integer> attributes = reload.attributesOf(entity.inspect(),
 				writesOnlyChanges(entity.type()) ? state : null);
 		if (!attributes.isEmpty() && reload.code().call().guardsUpdates()
-				&& (state != null || entity.wasChangedSince(reload.code()))
-				&& reload.failsWrite(entity, attributes, state)) {
+				&& (state != null || entity.wasChangedSince(reload.code()))) {
+			report(reload.checkWrite(entity, attributes, state), entity, reload.code().call());
+		}
+		if (reload.confirm(attributes)) {
+			entity.confirmed();
+		}
+	}
+
+	private static void report(Finding finding, TrackedEntity entity, LockedCall call) {
+		if (finding == Finding.OTHER_SCHEMA) {
 			throw new OutdatedEntityException(entity,
 					("was reloaded as soon as lock %s was acquired, but the transaction finds other values in its row. "
 							+ "The reload has probably run before the tenant was set. Find the entity by its id inside the "
 							+ "lock and the transaction before you change it, or set "
 							+ "'distributed-lock.transaction.reload-entities' to false.")
-						.formatted(reload.code().call().describe()));
+						.formatted(call.describe()));
 		}
-		if (reload.confirm(attributes)) {
-			entity.confirmed();
+		if (finding == Finding.FORMER_REFERENCE) {
+			throw new OutdatedEntityException(entity,
+					("was reloaded as soon as lock %s was acquired, which made a reference null, but the transaction "
+							+ "finds the former reference in its row. %s")
+						.formatted(call.describe(), CAUSES_OF_FORMER_VALUE));
+		}
+		if (finding == Finding.FORMER_VALUE) {
+			// This never fails, because a correct program can set a status back
+			call.reportWithoutRefusing(("the reload of an entity of type %s has replaced a value, but the transaction "
+					+ "finds the former value in its row, and overwrites it. %s")
+				.formatted(entity.type().getEntityName(), CAUSES_OF_FORMER_VALUE));
 		}
 	}
 

@@ -19,10 +19,11 @@ import org.springframework.util.function.SingletonSupplier;
  * a read proves nothing about what the transaction will see: it may have found the row of
  * the default schema. So it is checked when a transaction finds or writes the entity.
  * <p>
- * The check fails if the transaction has another schema, or if its row still has a value
- * that a reload has replaced. Any other difference from the row proves nothing, because
- * it may come from a bulk update or a trigger. For that reason, the entity does not
- * simply count as old, which would change correct programs that have no tenants.
+ * Another schema proves that the reload has read another row. If the row has a value that
+ * a reload has replaced, that is only a suspicion, because the application may have set
+ * it back. Any other difference from the row means nothing, because it may come from a
+ * bulk update or a trigger. For that reason, the entity does not simply count as old,
+ * which would change correct programs that have no tenants.
  */
 final class UnconfirmedReload {
 
@@ -58,7 +59,8 @@ final class UnconfirmedReload {
 		try {
 			return connection.getCatalog() + "." + connection.getSchema();
 		}
-		catch (SQLFeatureNotSupportedException ex) {
+		catch (SQLFeatureNotSupportedException | UnsupportedOperationException | AbstractMethodError ex) {
+			// Drivers from before JDBC 4.1 throw the error, and so does jTDS
 			return "";
 		}
 		catch (SQLException ex) {
@@ -111,16 +113,25 @@ final class UnconfirmedReload {
 	 * @param attributes those that are about to be written
 	 * @param state the new values, or null if the row is to be deleted
 	 */
-	boolean failsWrite(TrackedEntity entity, List<Integer> attributes, @Nullable Object @Nullable [] state) {
+	Finding checkWrite(TrackedEntity entity, List<Integer> attributes, @Nullable Object @Nullable [] state) {
 		try (StoredRows rows = new StoredRows(this.session)) {
 			LoadedEntity row = rows.read(entity.type(), entity.entry().getId(), LockMode.NONE);
-			LoadedEntity loaded = entity.inspect();
-			if (row == null || attributes.stream().noneMatch((each) -> loaded.differsFrom(row, each))) {
-				return false;
+			if (row == null) {
+				return Finding.NOTHING;
 			}
-			return !this.schema.equals(readSchema(this.session)) || (state != null && attributes.stream()
-				.anyMatch((each) -> loaded.differsFrom(row, each) && hasFormerValue(row, each)
-						&& row.lacksValue(each, state[each])));
+			LoadedEntity loaded = entity.inspect();
+			List<Integer> different = attributes.stream().filter((each) -> loaded.differsFrom(row, each)).toList();
+			if (!different.isEmpty() && !this.schema.equals(readSchema(this.session))) {
+				return Finding.OTHER_SCHEMA;
+			}
+			List<Integer> former = different.stream()
+				.filter((each) -> state != null && hasFormerValue(row, each) && row.lacksValue(each, state[each]))
+				.toList();
+			if (former.isEmpty()) {
+				return Finding.NOTHING;
+			}
+			return former.stream().anyMatch((each) -> loaded.lacksReferenceOf(row, each)) ? Finding.FORMER_REFERENCE
+					: Finding.FORMER_VALUE;
 		}
 	}
 
@@ -136,6 +147,34 @@ final class UnconfirmedReload {
 	boolean confirm(List<Integer> attributes) {
 		attributes.forEach(this.changed::remove);
 		return this.changed.isEmpty();
+	}
+
+	/**
+	 * What the check of a write has found.
+	 */
+	enum Finding {
+
+		/**
+		 * Nothing suggests that a reload has read another row.
+		 */
+		NOTHING,
+
+		/**
+		 * The write would overwrite a value that the row also had before the reload.
+		 */
+		FORMER_VALUE,
+
+		/**
+		 * That value is a reference which the reload has made null, as row-level security
+		 * does if it hides the target.
+		 */
+		FORMER_REFERENCE,
+
+		/**
+		 * The transaction has another schema, whose row has other values.
+		 */
+		OTHER_SCHEMA
+
 	}
 
 }
