@@ -1,10 +1,12 @@
 package io.distributedlock.cache;
 
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 import io.distributedlock.LockException;
@@ -52,9 +54,15 @@ final class CacheWrites implements PendingWrites {
 
 	/**
 	 * The unconfirmed writes. The Redis client's queue of commands bounds their number.
-	 * Each thread adds at most one for each Redis that it has awaited in vain.
 	 */
-	private final Set<Write> pending = ConcurrentHashMap.newKeySet();
+	private final Set<Write> pending = newSet();
+
+	/**
+	 * The writes that were awaited in vain, at most one for each thread and Redis.
+	 */
+	private final Set<Write> vain = newSet();
+
+	private final AtomicLong numbers = new AtomicLong();
 
 	private final Warnings warnings = new Warnings();
 
@@ -76,18 +84,27 @@ final class CacheWrites implements PendingWrites {
 	}
 
 	/**
+	 * Return a set that holders can walk with each call. A hash table never shrinks, so
+	 * after one burst, each walk of it would take as long as at its peak.
+	 */
+	private static Set<Write> newSet() {
+		return new ConcurrentSkipListSet<>(Comparator.comparingLong(Write::number));
+	}
+
+	/**
 	 * Track a write that the current thread has just begun.
 	 * @param redis stands for the server, and is compared by identity
 	 */
 	void add(Object redis, String cache, CompletableFuture<?> reply) {
-		Write write = new Write(redis, cache, reply, this.clock.getAsLong(), Thread.currentThread(), 0);
+		Write write = new Write(this.numbers.incrementAndGet(), redis, cache, reply, this.clock.getAsLong(),
+				Thread.currentThread(), 0);
 		CompletionStage<?> stage = reply;
 		Write earlier = awaitedInVain(redis);
 		long waited = (earlier != null) ? earlier.waitedInVain() : 0;
 		if (earlier != null && earlier.reply().isDone()) {
 			// While the earlier write is unanswered, a success proves nothing, because it
 			// may come from another node of a Cluster
-			stage.thenRun(() -> this.pending.remove(earlier));
+			stage.thenRun(() -> this.vain.remove(earlier));
 		}
 		if (LockLease.current().isEmpty() || !mayBlock() || waited >= this.timeout.toNanos()) {
 			this.pending.add(write);
@@ -95,12 +112,12 @@ final class CacheWrites implements PendingWrites {
 		}
 		else if (!end(write).join()) {
 			long more = reply.isDone() ? Math.max(this.clock.getAsLong() - write.start(), 1) : this.timeout.toNanos();
-			Write inVain = new Write(redis, cache, reply, write.start(), write.thread(), waited + more);
+			Write inVain = new Write(write.number(), redis, cache, reply, write.start(), write.thread(), waited + more);
 			if (earlier != null) {
-				this.pending.remove(earlier);
+				this.vain.remove(earlier);
 			}
-			this.pending.add(inVain);
-			stage.thenRun(() -> this.pending.remove(inVain));
+			this.vain.add(inVain);
+			stage.thenRun(() -> this.vain.remove(inVain));
 		}
 	}
 
@@ -111,11 +128,8 @@ final class CacheWrites implements PendingWrites {
 		if (LockLease.current().isEmpty()) {
 			return null;
 		}
-		this.pending.removeIf((write) -> write.inVain() && isForgotten(write));
-		return this.pending.stream()
-			.filter((write) -> write.inVain() && write.isOwn() && write.redis() == redis)
-			.findAny()
-			.orElse(null);
+		this.vain.removeIf(this::isForgotten);
+		return this.vain.stream().filter((write) -> write.isOwn() && write.redis() == redis).findAny().orElse(null);
 	}
 
 	private boolean isForgotten(Write write) {
@@ -131,14 +145,15 @@ final class CacheWrites implements PendingWrites {
 
 	@Override
 	public @Nullable CompletableFuture<Void> since(long nanoTime, boolean ownOnly) {
+		if (!this.vain.isEmpty()) {
+			// The next holder on this thread waits for its writes again
+			this.vain.removeIf((write) -> (write.isOwn() && write.beganSince(nanoTime)) || isForgotten(write));
+		}
 		if (this.pending.isEmpty()) {
 			return null;
 		}
-		// The next holder on this thread waits for its writes again
-		this.pending.removeIf(
-				(write) -> write.inVain() && ((write.isOwn() && write.beganSince(nanoTime)) || isForgotten(write)));
 		CompletableFuture<?>[] ends = this.pending.stream()
-			.filter((write) -> !write.inVain() && write.beganSince(nanoTime) && (!ownOnly || write.isOwn()))
+			.filter((write) -> write.beganSince(nanoTime) && (!ownOnly || write.isOwn()))
 			.map(this::end)
 			.toArray(CompletableFuture[]::new);
 		return (ends.length > 0) ? CompletableFuture.allOf(ends) : null;
@@ -170,6 +185,7 @@ final class CacheWrites implements PendingWrites {
 	/**
 	 * A write to a cache.
 	 *
+	 * @param number identifies the write
 	 * @param redis stands for the server
 	 * @param cache the name of the cache
 	 * @param reply the reply of the server
@@ -179,12 +195,8 @@ final class CacheWrites implements PendingWrites {
 	 * confirmation, for this write and earlier ones, or 0 if it has not waited for this
 	 * one
 	 */
-	private record Write(Object redis, String cache, CompletableFuture<?> reply, long start, Thread thread,
+	private record Write(long number, Object redis, String cache, CompletableFuture<?> reply, long start, Thread thread,
 			long waitedInVain) {
-
-		boolean inVain() {
-			return this.waitedInVain > 0;
-		}
 
 		boolean isOwn() {
 			return this.thread == Thread.currentThread();
