@@ -215,7 +215,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 * Wait without blocking the current thread. If the engine has to be started first,
 	 * another thread does that, as it may block.
 	 */
-	private <T> WaitingFuture<T> awaitAsync(LockSpec spec, WaitingFuture<T> future) {
+	<T> WaitingFuture<T> awaitAsync(LockSpec spec, WaitingFuture<T> future) {
 		if (!this.lifecycle.startsAtNextUse()) {
 			beginToWait(spec, future);
 		}

@@ -52,8 +52,9 @@ public final class Futures {
 	}
 
 	/**
-	 * Begin a step, and turn whatever it throws into the failure of its future. Thrown in
-	 * the callback of another stage, it would reach nobody.
+	 * Begin a step, and turn whatever it throws into the failure of its future. An
+	 * exception that is thrown in the callback of another stage would not reach the
+	 * caller.
 	 * @param <T> the type of the result
 	 * @param step begins the step
 	 * @return the future of the step

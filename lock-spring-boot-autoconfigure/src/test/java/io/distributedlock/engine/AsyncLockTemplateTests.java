@@ -90,6 +90,21 @@ class AsyncLockTemplateTests {
 	}
 
 	@Test
+	void errorAtTheEndOfAWaitReachesTheCaller() {
+		this.unhurried.start();
+		this.template.acquireAsync(this.spec.withWaitTime(LONG)).join();
+		this.store.acquire = Fate.DELAY_REPLY;
+		Error error = new NoClassDefFoundError("LockNotAcquiredException");
+		CompletableFuture<LockLease> call = this.unhurried.awaitAsync(this.spec,
+				new WaitingFuture<>((lease, waiter) -> {
+					throw error;
+				}));
+		assertThat(call).isNotDone();
+		this.store.replyToAll();
+		assertThat(call).failsWithin(Duration.ofSeconds(20)).withThrowableThat().havingCause().isSameAs(error);
+	}
+
+	@Test
 	void grantIsReleasedIfItsCallerHasCancelled() {
 		this.template.start();
 		this.store.acquire = Fate.DELAY_REPLY;
