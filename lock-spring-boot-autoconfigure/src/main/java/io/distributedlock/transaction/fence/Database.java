@@ -2,8 +2,10 @@ package io.distributedlock.transaction.fence;
 
 import java.sql.SQLException;
 import java.sql.SQLTimeoutException;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 
 import org.jspecify.annotations.Nullable;
 
@@ -78,24 +80,34 @@ enum Database {
 	 * under a lock, so it must neither wait nor read the whole table. No variant uses
 	 * {@code in}, with which the query may run again for each row.
 	 * @param query selects a limited number of ids, in the order of an index
+	 * @return the best text, and then plainer ones for a data source that parses SQL, and
+	 * refuses a comment or two statements in one text
 	 */
-	String deleteUnlocked(String table, String query) {
+	List<String> deleteUnlocked(String table, String query) {
 		return switch (this) {
-			case H2 -> ("merge into %s fence using (%s for update skip locked) unused "
+			case H2 -> List.of(("merge into %s fence using (%s for update skip locked) unused "
 					+ "on fence.lock_id = unused.lock_id when matched then delete")
-				.formatted(table, query);
-			// The settings force PostgreSQL to use the index, because its statistics are
-			// poor for the oldest rows. They end with the auto-commit.
-			case POSTGRESQL ->
-				("select set_config('enable_seqscan', 'off', true), " + "set_config('enable_sort', 'off', true); "
-						+ "delete from %s where lock_id = any(array(%s for update skip locked))")
-					.formatted(table, query);
-			// The SQL comment hides "skip locked" from versions that do not have it
-			case MYSQL,
-					MARIADB ->
-				("delete fence from (%s for update /*%s skip locked */) unused "
-						+ "straight_join %s fence force index (primary) on fence.lock_id = unused.lock_id")
-					.formatted(query, (this == MYSQL) ? "!80001" : "M!100600", table);
+				.formatted(table, query));
+			case POSTGRESQL -> {
+				String delete = "delete from %s where lock_id = any(array(%s for update skip locked))".formatted(table,
+						query);
+				// The settings force PostgreSQL to use the index, because its statistics
+				// are
+				// poor for the oldest rows. They end with the auto-commit.
+				yield List
+					.of("select set_config('enable_seqscan', 'off', true), set_config('enable_sort', 'off', true); "
+							+ delete, delete);
+			}
+			case MYSQL, MARIADB -> {
+				String delete = "delete fence from (%s for update%s) unused "
+						+ "straight_join %s fence force index (primary) on fence.lock_id = unused.lock_id";
+				// The SQL comment hides "skip locked" from versions that do not have it.
+				// Without the comment, these versions need the last text.
+				String comment = (this == MYSQL) ? " /*!80001 skip locked */" : " /*M!100600 skip locked */";
+				yield Stream.of(comment, " skip locked", "")
+					.map((skip) -> delete.formatted(query, skip, table))
+					.toList();
+			}
 		};
 	}
 

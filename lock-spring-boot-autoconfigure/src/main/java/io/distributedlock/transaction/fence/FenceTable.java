@@ -5,8 +5,10 @@ import java.sql.DatabaseMetaData;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.Iterator;
 import java.util.concurrent.atomic.AtomicInteger;
 
+import io.distributedlock.internal.Warnings;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +37,11 @@ final class FenceTable {
 
 	private static final int ROWS_PER_CLEANUP = 256;
 
+	/**
+	 * The name of the transaction manager, for messages.
+	 */
+	private final String manager;
+
 	private final Database database;
 
 	private final boolean createsTable;
@@ -47,7 +54,9 @@ final class FenceTable {
 
 	private final StallLimit stallLimit;
 
-	FenceTable(DatabaseMetaData metaData, FenceSettings settings) throws SQLException {
+	private final Warnings warnings = new Warnings();
+
+	FenceTable(String manager, DatabaseMetaData metaData, FenceSettings settings) throws SQLException {
 		Database known = Database.of(metaData.getDatabaseProductName(), metaData.getDatabaseProductVersion());
 		if (known == null) {
 			throw new SQLException("Fences work on PostgreSQL, MySQL, MariaDB and H2, but the database is %s. "
@@ -55,6 +64,7 @@ final class FenceTable {
 					+ "Remove 'fenced', and check the fencing token in your own statements, "
 					+ "as in docs/annotation.md#the-fencing-token.");
 		}
+		this.manager = manager;
 		this.database = known;
 		this.createsTable = settings.createsTable()
 				|| (settings.createsEmbeddedTable() && known == Database.H2 && metaData.getURL().contains(":mem:"));
@@ -131,20 +141,41 @@ final class FenceTable {
 		return true;
 	}
 
-	private void cleanUp(Connection connection) throws SQLException {
+	/**
+	 * Delete some unused rows. The holder is announced by now, so a failure does not fail
+	 * its call. Each cleanup begins with the best text, because a failure may pass.
+	 */
+	private void cleanUp(Connection connection) {
 		String unused = "select lock_id from " + NAME + " where " + unusedFor(this.retention)
 				+ " order by used_at limit " + ROWS_PER_CLEANUP;
-		try (PreparedStatement statement = connection.prepareStatement(this.database.deleteUnlocked(NAME, unused))) {
-			prepare(statement);
-			statement.execute();
-		}
-		catch (SQLException ex) {
-			// Only a conflict or timeout is ignored. A lasting failure, such as a missing
-			// privilege, would let the table grow unnoticed.
-			if (!Database.isConflict(ex) && !Database.isTimeout(ex)) {
-				throw ex;
+		Iterator<String> texts = this.database.deleteUnlocked(NAME, unused).iterator();
+		while (texts.hasNext()) {
+			try (PreparedStatement statement = connection.prepareStatement(texts.next())) {
+				prepare(statement);
+				statement.execute();
+				return;
 			}
-			logger.debug("Unused fences are left for the next cleanup", ex);
+			catch (SQLException | RuntimeException ex) {
+				logger.debug("A statement has failed to delete unused fences", ex);
+				if (ex instanceof SQLException failure
+						&& (Database.isConflict(failure) || Database.isTimeout(failure))) {
+					return;
+				}
+				if (!texts.hasNext()) {
+					warnOfGrowth(ex);
+				}
+			}
+		}
+	}
+
+	private void warnOfGrowth(Exception cause) {
+		// Each kind of failure gets a warning, so that a passing one hides no lasting one
+		if (this.warnings
+			.isFirst(cause.getClass().getName() + ((cause instanceof SQLException ex) ? ex.getSQLState() : ""))) {
+			logger.warn(("The fence cannot delete unused rows in the database of '%s', so the table grows. Commits are "
+					+ "still checked. Remove the cause, or run \"delete from %s where %s\" on that database regularly. "
+					+ "This is reported once for each cause: %s")
+				.formatted(this.manager, NAME, unusedFor(this.retention), cause));
 		}
 	}
 

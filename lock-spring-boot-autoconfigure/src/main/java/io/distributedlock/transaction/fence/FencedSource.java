@@ -226,7 +226,7 @@ final class FencedSource {
 	private FenceTable table(Connection connection) throws SQLException {
 		FenceTable known = this.table;
 		if (known == null) {
-			known = new FenceTable(connection.getMetaData(), this.settings);
+			known = new FenceTable(this.name, connection.getMetaData(), this.settings);
 			this.table = known;
 		}
 		return known;

@@ -606,7 +606,7 @@ class FenceTests {
 		DatabaseMetaData metaData = mock();
 		given(metaData.getDatabaseProductName()).willReturn("Oracle");
 		assertThatExceptionOfType(SQLException.class)
-			.isThrownBy(() -> new FenceTable(metaData,
+			.isThrownBy(() -> new FenceTable("transactionManager", metaData,
 					new FenceSettings("", List.of(), false, false, Duration.ZERO, Duration.ZERO)))
 			.withMessageContaining("the database is Oracle");
 	}

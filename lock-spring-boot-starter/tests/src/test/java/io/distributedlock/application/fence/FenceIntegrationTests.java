@@ -2,6 +2,7 @@ package io.distributedlock.application.fence;
 
 import java.nio.file.Path;
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -230,9 +231,11 @@ class FenceIntegrationTests {
 		assertThat(this.sql.queryForObject("select count(*) from distributed_lock_fence", Integer.class)).isEqualTo(33);
 	}
 
-	@Test
+	@ParameterizedTest
+	@ValueSource(strings = { "never", "checked", "unchecked", "server" })
 	@Tag("full")
-	void cleanupSkipsALockedRow() throws Exception {
+	void cleanupSkipsALockedRowEvenIfCommentsAndSeveralStatementsAreRefused(String refusal) throws Exception {
+		refuse(".*(;|/\\*).*", refusal);
 		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
 				IntStream.range(0, 300).mapToObj((i) -> new Object[] { "old" + i }).toList());
 		try (Connection stalled = this.sql.getDataSource().getConnection()) {
@@ -245,6 +248,30 @@ class FenceIntegrationTests {
 			assertThat(unusedRows()).containsExactly("old0");
 			stalled.rollback();
 		}
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "checked", "unchecked", "server" })
+	@ExtendWith(OutputCaptureExtension.class)
+	void refusedCleanupFailsNoCallAndSaysOnceWhichRowsToDelete(String refusal, CapturedOutput output) {
+		this.sql.update("insert into distributed_lock_fence values ('old', 0, 0, 1)");
+		refuse(".*delete.*", refusal);
+		IntStream.range(0, 64).forEach((i) -> pass(this.jdbc, WALLET.withKey(i)));
+		assertThat(unusedRows()).containsExactly("old");
+		assertThat(output).containsOnlyOnce("the table grows");
+		String warning = output.getAll().substring(output.getAll().indexOf("the table grows"));
+		assertThat(warning).contains("unparsable");
+		assertThat(this.sql.update(warning.split("\"")[1])).as("rows that the advised statement deletes").isOne();
+		assertThat(unusedRows()).isEmpty();
+	}
+
+	private void refuse(String pattern, String refusal) {
+		this.jdbc.parser = (text) -> switch (text.matches(pattern) ? refusal : "never") {
+			case "checked" -> throw new SQLException("unparsable");
+			case "unchecked" -> throw new IllegalArgumentException("unparsable");
+			case "server" -> "unparsable";
+			default -> text;
+		};
 	}
 
 	private List<String> unusedRows() {

@@ -1,5 +1,7 @@
 package io.distributedlock.application.fence;
 
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.function.LongConsumer;
 
@@ -9,11 +11,13 @@ import io.distributedlock.application.fence.Wallets.Balances;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.hibernate.resource.transaction.spi.TransactionObserver;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Configuration;
@@ -30,6 +34,7 @@ import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.function.ThrowingFunction;
 
 /**
  * An instance of the application, with a store of its own: it never learns that another
@@ -39,13 +44,36 @@ final class Instance implements AutoCloseable {
 
 	private final AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
 
-	private final HikariDataSource pool = new HikariDataSource();
+	private final HikariDataSource pool = new HikariDataSource() {
+
+		@Override
+		public Connection getConnection() throws SQLException {
+			ThrowingFunction<String, String> current = Instance.this.parser;
+			if (current == null) {
+				return super.getConnection();
+			}
+			ProxyFactory filter = new ProxyFactory(super.getConnection());
+			filter.addAdvice((MethodInterceptor) (call) -> {
+				if (call.getMethod().getName().equals("prepareStatement")) {
+					call.getArguments()[0] = current.applyWithException((String) call.getArguments()[0]);
+				}
+				return call.proceed();
+			});
+			return (Connection) filter.getProxy();
+		}
+
+	};
 
 	private final AbstractPlatformTransactionManager manager;
 
 	final JdbcTemplate sql = new JdbcTemplate(this.pool);
 
 	final Balances balances;
+
+	/**
+	 * Can refuse or replace each statement, as a data source that parses SQL does.
+	 */
+	volatile @Nullable ThrowingFunction<String, String> parser;
 
 	volatile LongConsumer afterRead = (balance) -> Thread.yield();
 
@@ -129,6 +157,7 @@ final class Instance implements AutoCloseable {
 	}
 
 	void reset() {
+		this.parser = null;
 		this.afterRead = (balance) -> Thread.yield();
 		this.afterCheck = Thread::yield;
 		this.afterRollback = Thread::yield;
