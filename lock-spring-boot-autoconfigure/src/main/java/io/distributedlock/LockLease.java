@@ -118,9 +118,9 @@ public interface LockLease extends AutoCloseable {
 	 * it. The thread that acquired it may end, and cannot enter the lock again through
 	 * this entry. Does nothing if this entry belongs to no thread.
 	 * <p>
-	 * Call this method for a lease that is left to expire. Otherwise that lease counts as
-	 * lost, and the commits of its thread fail until the library sees the end of the task
-	 * that acquired it. It sees the end of these tasks:
+	 * Call this method for a lease that is left to expire. Otherwise the commits of its
+	 * thread fail after the expiry, until the library sees the end of the task that
+	 * acquired it. It sees the end of these tasks:
 	 * <ul>
 	 * <li>a servlet request or an {@code @Async} method;
 	 * <li>a {@code @Scheduled} method, unless the application has switched off the
@@ -131,6 +131,10 @@ public interface LockLease extends AutoCloseable {
 	 * <li>a task of a JDK executor, when the thread starts a task with different code,
 	 * but only if the lease has {@code renew = false} or a {@code maxHold}.
 	 * </ul>
+	 * <p>
+	 * The expiry of a detached lease still counts as a loss in the log and in the meter
+	 * {@code distributed.lock.lost}, so it fires the alert {@code LockLost}.
+	 * {@link LockOperations#throttle throttle} and {@code minHold} count no loss.
 	 * @throws IllegalStateException if the lock is {@link LockSpec#isFenced() fenced}
 	 */
 	void detach();
