@@ -92,11 +92,9 @@ enum Database {
 				String delete = "delete from %s where lock_id = any(array(%s for update skip locked))".formatted(table,
 						query);
 				// The settings force PostgreSQL to use the index, because its statistics
-				// are
-				// poor for the oldest rows. They end with the auto-commit.
-				yield List
-					.of("select set_config('enable_seqscan', 'off', true), set_config('enable_sort', 'off', true); "
-							+ delete, delete);
+				// are poor for the oldest rows. They end with the auto-commit.
+				String settings = "select set_config('enable_seqscan', 'off', true), set_config('enable_sort', 'off', true); ";
+				yield List.of(settings + delete, delete);
 			}
 			case MYSQL, MARIADB -> {
 				String delete = "delete fence from (%s for update%s) unused "

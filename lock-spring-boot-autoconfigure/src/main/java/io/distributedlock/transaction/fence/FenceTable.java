@@ -5,7 +5,7 @@ import java.sql.DatabaseMetaData;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.util.Iterator;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.internal.Warnings;
@@ -108,12 +108,26 @@ final class FenceTable {
 	}
 
 	private boolean tryToAnnounce(Connection connection, Fence fence, Runnable confirmation) throws SQLException {
-		String replace = "update " + NAME + " set holder = ?, token = ?, used_at = " + this.database.now()
-				+ " where lock_id = ? and ";
-		if (update(connection, replace + "token < ?", fence.holder(), fence.token(), fence.id(), fence.token()) > 0
-				|| insert(connection, fence)) {
-			return true;
+		boolean updated = replaceHolder(connection, fence, "token < ?", fence.token());
+		boolean inserted = !updated && insert(connection, fence);
+		if (!updated && !inserted && !replaceFormerHolder(connection, fence, confirmation)) {
+			return false;
 		}
+		fence.urls().add(connection.getMetaData().getURL());
+		// The cleanup comes last, because a pool may close the connection if it fails
+		if (inserted && this.inserts.getAndIncrement() % INSERTS_PER_CLEANUP == 0) {
+			cleanUp(connection);
+		}
+		return true;
+	}
+
+	private boolean replaceHolder(Connection connection, Fence fence, String condition, long value)
+			throws SQLException {
+		return update(connection, "update " + NAME + " set holder = ?, token = ?, used_at = " + this.database.now()
+				+ " where lock_id = ? and " + condition, fence.holder(), fence.token(), fence.id(), value) > 0;
+	}
+
+	private boolean replaceFormerHolder(Connection connection, Fence fence, Runnable confirmation) throws SQLException {
 		Long other = query(connection, "select holder from " + NAME + " where lock_id = ?", fence.id());
 		if (other == null) {
 			return false;
@@ -121,7 +135,7 @@ final class FenceTable {
 		// Either a successor was here first, or the fencing tokens have gone back. If the
 		// store still confirms this lease, the holder that was just read is a former one.
 		confirmation.run();
-		return update(connection, replace + "holder = ?", fence.holder(), fence.token(), fence.id(), other) > 0;
+		return replaceHolder(connection, fence, "holder = ?", other);
 	}
 
 	private boolean insert(Connection connection, Fence fence) throws SQLException {
@@ -135,9 +149,6 @@ final class FenceTable {
 			}
 			throw ex;
 		}
-		if (this.inserts.getAndIncrement() % INSERTS_PER_CLEANUP == 0) {
-			cleanUp(connection);
-		}
 		return true;
 	}
 
@@ -145,12 +156,13 @@ final class FenceTable {
 	 * Delete some unused rows. The holder is announced by now, so a failure does not fail
 	 * its call. Each cleanup begins with the best text, because a failure may pass.
 	 */
-	private void cleanUp(Connection connection) {
+	private void cleanUp(Connection connection) throws SQLException {
 		String unused = "select lock_id from " + NAME + " where " + unusedFor(this.retention)
 				+ " order by used_at limit " + ROWS_PER_CLEANUP;
-		Iterator<String> texts = this.database.deleteUnlocked(NAME, unused).iterator();
-		while (texts.hasNext()) {
-			try (PreparedStatement statement = connection.prepareStatement(texts.next())) {
+		List<String> texts = this.database.deleteUnlocked(NAME, unused);
+		String plainest = texts.get(texts.size() - 1);
+		for (String text : texts) {
+			try (PreparedStatement statement = connection.prepareStatement(text)) {
 				prepare(statement);
 				statement.execute();
 				return;
@@ -161,21 +173,28 @@ final class FenceTable {
 						&& (Database.isConflict(failure) || Database.isTimeout(failure))) {
 					return;
 				}
-				if (!texts.hasNext()) {
-					warnOfGrowth(ex);
+				if (text.equals(plainest) || connection.isClosed()) {
+					warnOfGrowth(ex, plainest);
+					return;
 				}
 			}
 		}
 	}
 
-	private void warnOfGrowth(Exception cause) {
+	/**
+	 * Warn that unused rows stay.
+	 * @param delete deletes a few of them. On MySQL, one statement for all would block
+	 * fenced calls
+	 */
+	private void warnOfGrowth(Exception cause, String delete) {
 		// Each kind of failure gets a warning, so that a passing one hides no lasting one
 		if (this.warnings
 			.isFirst(cause.getClass().getName() + ((cause instanceof SQLException ex) ? ex.getSQLState() : ""))) {
 			logger.warn(("The fence cannot delete unused rows in the database of '%s', so the table grows. Commits are "
-					+ "still checked. Remove the cause, or run \"delete from %s where %s\" on that database regularly. "
+					+ "still checked. Remove the cause, or regularly delete the rows that have been unused for %d seconds: "
+					+ "repeat \"%s\" directly on that database, with auto-commit, until it deletes nothing. "
 					+ "This is reported once for each cause: %s")
-				.formatted(this.manager, NAME, unusedFor(this.retention), cause));
+				.formatted(this.manager, this.retention, delete, cause));
 		}
 	}
 

@@ -117,7 +117,6 @@ final class FencedSource {
 						"a former holder that has stalled in its commit blocks its fence in the database", null, null,
 						List.of());
 			}
-			fence.urls().add(connection.getMetaData().getURL());
 		}
 		finally {
 			if (!autoCommit && !connection.isClosed()) {

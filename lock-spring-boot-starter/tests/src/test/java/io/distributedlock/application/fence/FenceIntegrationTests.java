@@ -251,24 +251,32 @@ class FenceIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "checked", "unchecked", "server" })
+	@ValueSource(strings = { "checked", "unchecked", "server", "fatal" })
 	@ExtendWith(OutputCaptureExtension.class)
 	void refusedCleanupFailsNoCallAndSaysOnceWhichRowsToDelete(String refusal, CapturedOutput output) {
-		this.sql.update("insert into distributed_lock_fence values ('old', 0, 0, 1)");
+		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
+				IntStream.range(0, 300).mapToObj((i) -> new Object[] { "old" + i }).toList());
 		refuse(".*delete.*", refusal);
 		IntStream.range(0, 64).forEach((i) -> pass(this.jdbc, WALLET.withKey(i)));
-		assertThat(unusedRows()).containsExactly("old");
+		assertThat(unusedRows()).hasSize(300);
 		assertThat(output).containsOnlyOnce("the table grows");
 		String warning = output.getAll().substring(output.getAll().indexOf("the table grows"));
 		assertThat(warning).contains("unparsable");
-		assertThat(this.sql.update(warning.split("\"")[1])).as("rows that the advised statement deletes").isOne();
+		String advised = warning.split("\"")[1];
+		assertThat(List.of(this.sql.update(advised), this.sql.update(advised))).containsExactly(256, 300 - 256);
 		assertThat(unusedRows()).isEmpty();
 	}
 
 	private void refuse(String pattern, String refusal) {
-		this.jdbc.parser = (text) -> switch (text.matches(pattern) ? refusal : "never") {
+		this.jdbc.parser = (connection, text) -> switch (text.matches(pattern) ? refusal : "never") {
 			case "checked" -> throw new SQLException("unparsable");
 			case "unchecked" -> throw new IllegalArgumentException("unparsable");
+			case "fatal" -> {
+				// Druid discards a connection to MySQL if a privilege is missing
+				SQLException failure = new SQLException(connection.isClosed() ? "closed" : "unparsable", "42501");
+				connection.close();
+				throw failure;
+			}
 			case "server" -> "unparsable";
 			default -> text;
 		};

@@ -34,7 +34,7 @@ import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.TransactionTemplate;
-import org.springframework.util.function.ThrowingFunction;
+import org.springframework.util.function.ThrowingBiFunction;
 
 /**
  * An instance of the application, with a store of its own: it never learns that another
@@ -48,14 +48,15 @@ final class Instance implements AutoCloseable {
 
 		@Override
 		public Connection getConnection() throws SQLException {
-			ThrowingFunction<String, String> current = Instance.this.parser;
+			ThrowingBiFunction<Connection, String, String> current = Instance.this.parser;
 			if (current == null) {
 				return super.getConnection();
 			}
-			ProxyFactory filter = new ProxyFactory(super.getConnection());
+			Connection connection = super.getConnection();
+			ProxyFactory filter = new ProxyFactory(connection);
 			filter.addAdvice((MethodInterceptor) (call) -> {
 				if (call.getMethod().getName().equals("prepareStatement")) {
-					call.getArguments()[0] = current.applyWithException((String) call.getArguments()[0]);
+					call.getArguments()[0] = current.applyWithException(connection, (String) call.getArguments()[0]);
 				}
 				return call.proceed();
 			});
@@ -73,7 +74,7 @@ final class Instance implements AutoCloseable {
 	/**
 	 * Can refuse or replace each statement, as a data source that parses SQL does.
 	 */
-	volatile @Nullable ThrowingFunction<String, String> parser;
+	volatile @Nullable ThrowingBiFunction<Connection, String, String> parser;
 
 	volatile LongConsumer afterRead = (balance) -> Thread.yield();
 
