@@ -3,8 +3,10 @@ package io.distributedlock.transaction.hibernate;
 import java.lang.reflect.Modifier;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.stream.IntStream;
 
 import jakarta.persistence.EntityManager;
+import org.hibernate.engine.FetchTiming;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.graph.GraphSemantic;
 import org.hibernate.graph.spi.RootGraphImplementor;
@@ -46,8 +48,14 @@ final class EmptyGraph {
 	}
 
 	boolean fits(EntityPersister type) {
+		Type[] attributes = type.getPropertyTypes();
 		return !Map.class.isAssignableFrom(type.getMappedClass()) && !failsAsProxy(type.getIdentifierType())
-				&& Arrays.stream(type.getPropertyTypes()).noneMatch(this::failsAsProxy);
+				&& IntStream.range(0, attributes.length)
+					.noneMatch((i) -> failsAsProxy(attributes[i]) && isEager(type, i));
+	}
+
+	private static boolean isEager(EntityPersister type, int attribute) {
+		return type.getAttributeMapping(attribute).getMappedFetchOptions().getTiming() != FetchTiming.DELAYED;
 	}
 
 	/**

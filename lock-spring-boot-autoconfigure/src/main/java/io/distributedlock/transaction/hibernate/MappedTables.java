@@ -109,8 +109,8 @@ final class MappedTables {
 
 	/**
 	 * Return whether a read must not use auto-commit. PostgreSQL returns a large object
-	 * only inside a transaction. And a router in front of it, MySQL or MariaDB may send
-	 * all other reads to a replica that lacks the last holder's write.
+	 * only inside a transaction. On PostgreSQL, MySQL and MariaDB, a router may also send
+	 * a read with auto-commit to a replica that lacks the last holder's write.
 	 */
 	private static boolean needsTransaction(SessionImplementor session) {
 		return endsTransactionOnFailure(session)
@@ -144,7 +144,7 @@ final class MappedTables {
 		Connection connection = session.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection();
 		try {
 			if (connection.getAutoCommit()) {
-				runInOwnTransaction(connection, read);
+				runInOwnTransaction(session, connection, read);
 			}
 			else if (endsTransactionOnFailure(session)) {
 				runBehindSavepoint(connection, read);
@@ -158,7 +158,8 @@ final class MappedTables {
 		}
 	}
 
-	private static void runInOwnTransaction(Connection connection, Runnable read) throws SQLException {
+	private static void runInOwnTransaction(SessionImplementor session, Connection connection, Runnable read)
+			throws SQLException {
 		connection.setAutoCommit(false);
 		try {
 			read.run();
@@ -166,9 +167,14 @@ final class MappedTables {
 		finally {
 			// A callback of the entity may have given the connection back to the pool
 			if (!connection.isClosed()) {
-				// End the transaction with a rollback, which unlike a commit also
-				// succeeds after a failed read
-				connection.rollback();
+				if (endsTransactionOnFailure(session)) {
+					// Unlike a commit, a rollback also succeeds after a failed read
+					connection.rollback();
+				}
+				else {
+					// Keep what a callback has written, as auto-commit would
+					connection.commit();
+				}
 				connection.setAutoCommit(true);
 			}
 		}

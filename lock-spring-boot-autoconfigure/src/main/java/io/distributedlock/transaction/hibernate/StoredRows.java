@@ -14,6 +14,8 @@ import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.SessionBuilder;
 import org.hibernate.SessionFactory;
+import org.hibernate.dialect.Dialect;
+import org.hibernate.dialect.PostgreSQLDialect;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -131,8 +133,11 @@ final class StoredRows implements AutoCloseable {
 			.stream()
 			.map((column) -> column.getColumnName() + "=?")
 			.collect(Collectors.joining(" and "));
-		String sql = "select 1 from %s where %s%s".formatted(table.getTableName(), key,
-				this.session.getJdbcServices().getDialect().getForUpdateString());
+		Dialect dialect = this.session.getJdbcServices().getDialect();
+		// For PostgreSQL, Hibernate 6.6 returns a stronger lock than an update takes,
+		// which would block the insert of a row that refers to this one
+		String clause = (dialect instanceof PostgreSQLDialect) ? " for no key update" : dialect.getForUpdateString();
+		String sql = "select 1 from %s where %s%s".formatted(table.getTableName(), key, clause);
 		execute(this.session, sql, (statement) -> {
 			type.getIdentifierType().nullSafeSet(statement, id, 1, this.session);
 			try (ResultSet rows = statement.executeQuery()) {

@@ -24,9 +24,11 @@ import jakarta.persistence.ManyToOne;
 import jakarta.persistence.MappedSuperclass;
 import jakarta.persistence.OneToMany;
 import jakarta.persistence.OrderBy;
+import jakarta.persistence.PostLoad;
 import jakarta.persistence.PrePersist;
 import jakarta.persistence.PreUpdate;
 import jakarta.persistence.SecondaryTable;
+import jakarta.persistence.Transient;
 import jakarta.persistence.Version;
 import org.hibernate.Hibernate;
 import org.hibernate.annotations.Immutable;
@@ -53,6 +55,12 @@ final class Books {
 
 		@ManyToOne
 		Customer customer;
+
+		/**
+		 * Is always null, and must not make the guard join and lock the customer.
+		 */
+		@ManyToOne(fetch = FetchType.LAZY)
+		Mint mint;
 
 	}
 
@@ -293,6 +301,16 @@ final class Books {
 		long id;
 
 		int sold;
+
+		@Transient
+		Runnable onLoad;
+
+		@PostLoad
+		void loaded() {
+			if (this.onLoad != null) {
+				this.onLoad.run();
+			}
+		}
 
 	}
 

@@ -31,7 +31,9 @@ import io.distributedlock.application.bystander.Books.Loan;
 import io.distributedlock.application.bystander.Books.Report;
 import io.distributedlock.application.bystander.Books.Ticket;
 import io.distributedlock.application.database.DatabaseServer;
+import io.distributedlock.application.database.PostgresServer;
 import jakarta.persistence.LockModeType;
+import org.hibernate.Session;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assumptions;
@@ -371,6 +373,37 @@ class JpaProgramsIntegrationTests {
 		}
 	}
 
+	@Test
+	@Tag("hibernate")
+	void guardLetsOthersReferToTheRowAsItsUpdateDoes() {
+		Assumptions.assumeTrue(isPostgres(), "Only PostgreSQL has a row lock that spares foreign keys");
+		insertLoan();
+		this.bank.inTransaction(READ_COMMITTED, () -> {
+			Loan loan = this.bank.entities.find(Loan.class, 1L);
+			this.bank.counter.serve(0, "nothing", () -> loan.paid++);
+			this.bank.entities.flush();
+			assertThat(this.bank.database.queryForList("select id from loan for key share skip locked")).hasSize(1);
+		});
+	}
+
+	@Test
+	@Tag("hibernate")
+	void namedReloadKeepsWhatACallbackWrites() {
+		Assumptions.assumeTrue(this.server != null && !isPostgres(), "Only MariaDB and MySQL commit a reload");
+		this.bank.database.batchUpdate("delete from ticket", "insert into ticket (id, sold) values (1, 1)");
+		this.bank.inRequest(() -> {
+			Ticket ticket = this.bank.entities.find(Ticket.class, 1L);
+			ticket.onLoad = () -> this.bank.entities.unwrap(Session.class)
+				.doWork((connection) -> connection.createStatement().execute("update account set balance = 7"));
+			serve(ticket, () -> assertThat(ticket.sold).isOne());
+		});
+		assertThat(balance()).isEqualTo(7);
+	}
+
+	private boolean isPostgres() {
+		return this.server instanceof PostgresServer;
+	}
+
 	private void insertLoan() {
 		this.bank.database.batchUpdate("delete from loan_note", "delete from loan",
 				"insert into loan (id, paid) values (1, 0)");
@@ -378,7 +411,7 @@ class JpaProgramsIntegrationTests {
 
 	private boolean hasBlockedStatement() {
 		return !this.bank.database
-			.queryForList(this.server.url().contains("postgresql") ? "select 1 from pg_locks where not granted"
+			.queryForList(isPostgres() ? "select 1 from pg_locks where not granted"
 					: "show status where variable_name = 'Innodb_row_lock_current_waits' and value > 0")
 			.isEmpty();
 	}
