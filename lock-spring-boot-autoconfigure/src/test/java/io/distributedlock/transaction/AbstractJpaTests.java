@@ -234,7 +234,11 @@ abstract class AbstractJpaTests {
 	}
 
 	static void inView(EntityManagerFactory factory, Consumer<EntityManager> action) {
-		try (EntityManager entityManager = factory.createEntityManager()) {
+		inView(factory, factory.createEntityManager(), action);
+	}
+
+	static void inView(EntityManagerFactory factory, EntityManager entityManager, Consumer<EntityManager> action) {
+		try (entityManager) {
 			TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(entityManager));
 			action.accept(entityManager);
 		}

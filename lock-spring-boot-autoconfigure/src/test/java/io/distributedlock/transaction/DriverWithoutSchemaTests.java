@@ -7,15 +7,12 @@ import java.util.List;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.Baskets.Item;
-import jakarta.persistence.EntityManager;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.hibernate.SessionFactory;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 import org.springframework.aop.framework.ProxyFactory;
-import org.springframework.orm.jpa.EntityManagerHolder;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -46,21 +43,15 @@ class DriverWithoutSchemaTests extends AbstractJpaTests {
 	}
 
 	private void sellOn(Connection connection) {
-		try (EntityManager view = FACTORY.unwrap(SessionFactory.class)
-			.withOptions()
-			.connection(connection)
-			.openSession()) {
-			TransactionSynchronizationManager.bindResource(FACTORY, new EntityManagerHolder(view));
-			Item item = view.find(Item.class, 1L);
-			commit("update Item set stock = 50");
-			this.locks.execute(LockSpec.of("item", 1), (lease) -> {
-				assertThat(item.stock).isEqualTo(50);
-				return this.transaction.execute((status) -> view.find(Item.class, 1L).stock--);
-			});
-		}
-		finally {
-			TransactionSynchronizationManager.unbindResource(FACTORY);
-		}
+		inView(FACTORY, FACTORY.unwrap(SessionFactory.class).withOptions().connection(connection).openSession(),
+				(view) -> {
+					Item item = view.find(Item.class, 1L);
+					commit("update Item set stock = 50");
+					this.locks.execute(LockSpec.of("item", 1), (lease) -> {
+						assertThat(item.stock).isEqualTo(50);
+						return this.transaction.execute((status) -> view.find(Item.class, 1L).stock--);
+					});
+				});
 	}
 
 }

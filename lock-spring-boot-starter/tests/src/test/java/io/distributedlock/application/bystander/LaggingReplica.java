@@ -5,9 +5,8 @@ import java.sql.SQLException;
 
 import javax.sql.DataSource;
 
-import org.aopalliance.intercept.MethodInterceptor;
+import io.distributedlock.application.database.SqlFilter;
 
-import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 
 /**
@@ -22,16 +21,9 @@ final class LaggingReplica extends DelegatingDataSource {
 
 	@Override
 	public Connection getConnection() throws SQLException {
-		Connection connection = super.getConnection();
-		ProxyFactory router = new ProxyFactory(connection);
-		router.addAdvice((MethodInterceptor) (call) -> {
-			if (call.getMethod().getName().equals("prepareStatement") && connection.getAutoCommit()) {
-				call.getArguments()[0] = call.getArguments()[0].toString()
-					.replace(" from ticket ", " from ticket_replica ");
-			}
-			return call.proceed();
-		});
-		return (Connection) router.getProxy();
+		SqlFilter router = (connection, sql) -> connection.getAutoCommit()
+				? sql.replace(" from ticket ", " from ticket_replica ") : sql;
+		return router.around(super.getConnection());
 	}
 
 }

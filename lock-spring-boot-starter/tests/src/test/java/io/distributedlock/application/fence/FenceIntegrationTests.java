@@ -225,8 +225,7 @@ class FenceIntegrationTests {
 
 	@Test
 	void newKeysRemoveUnusedRows() {
-		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
-				IntStream.range(0, 100).mapToObj((i) -> new Object[] { "old" + i }).toList());
+		insertUnusedRows(100);
 		IntStream.range(0, 33).forEach((i) -> pass(this.jdbc, WALLET.withKey(i)));
 		assertThat(this.sql.queryForObject("select count(*) from distributed_lock_fence", Integer.class)).isEqualTo(33);
 	}
@@ -236,8 +235,7 @@ class FenceIntegrationTests {
 	@Tag("full")
 	void cleanupSkipsALockedRowEvenIfCommentsAndSeveralStatementsAreRefused(String refusal) throws Exception {
 		refuse(".*(;|/\\*).*", refusal);
-		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
-				IntStream.range(0, 300).mapToObj((i) -> new Object[] { "old" + i }).toList());
+		insertUnusedRows(300);
 		try (Connection stalled = this.sql.getDataSource().getConnection()) {
 			stalled.setAutoCommit(false);
 			stalled.createStatement().execute("select * from distributed_lock_fence where lock_id = 'old0' for update");
@@ -254,8 +252,7 @@ class FenceIntegrationTests {
 	@ValueSource(strings = { "checked", "unchecked", "server", "fatal" })
 	@ExtendWith(OutputCaptureExtension.class)
 	void refusedCleanupFailsNoCallAndSaysOnceWhichRowsToDelete(String refusal, CapturedOutput output) {
-		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
-				IntStream.range(0, 300).mapToObj((i) -> new Object[] { "old" + i }).toList());
+		insertUnusedRows(300);
 		refuse(".*delete.*", refusal);
 		IntStream.range(0, 64).forEach((i) -> pass(this.jdbc, WALLET.withKey(i)));
 		assertThat(unusedRows()).hasSize(300);
@@ -280,6 +277,11 @@ class FenceIntegrationTests {
 			case "server" -> "unparsable";
 			default -> text;
 		};
+	}
+
+	private void insertUnusedRows(int count) {
+		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
+				IntStream.range(0, count).mapToObj((i) -> new Object[] { "old" + i }).toList());
 	}
 
 	private List<String> unusedRows() {

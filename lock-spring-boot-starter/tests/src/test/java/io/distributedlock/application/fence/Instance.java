@@ -7,17 +7,16 @@ import java.util.function.LongConsumer;
 
 import com.zaxxer.hikari.HikariDataSource;
 import io.distributedlock.LockOperations;
+import io.distributedlock.application.database.SqlFilter;
 import io.distributedlock.application.fence.Wallets.Balances;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
-import org.aopalliance.intercept.MethodInterceptor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.hibernate.resource.transaction.spi.TransactionObserver;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Configuration;
@@ -34,7 +33,6 @@ import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.TransactionTemplate;
-import org.springframework.util.function.ThrowingBiFunction;
 
 /**
  * An instance of the application, with a store of its own: it never learns that another
@@ -48,19 +46,8 @@ final class Instance implements AutoCloseable {
 
 		@Override
 		public Connection getConnection() throws SQLException {
-			ThrowingBiFunction<Connection, String, String> current = Instance.this.parser;
-			if (current == null) {
-				return super.getConnection();
-			}
-			Connection connection = super.getConnection();
-			ProxyFactory filter = new ProxyFactory(connection);
-			filter.addAdvice((MethodInterceptor) (call) -> {
-				if (call.getMethod().getName().equals("prepareStatement")) {
-					call.getArguments()[0] = current.applyWithException(connection, (String) call.getArguments()[0]);
-				}
-				return call.proceed();
-			});
-			return (Connection) filter.getProxy();
+			SqlFilter current = Instance.this.parser;
+			return (current != null) ? current.around(super.getConnection()) : super.getConnection();
 		}
 
 	};
@@ -71,10 +58,7 @@ final class Instance implements AutoCloseable {
 
 	final Balances balances;
 
-	/**
-	 * Can refuse or replace each statement, as a data source that parses SQL does.
-	 */
-	volatile @Nullable ThrowingBiFunction<Connection, String, String> parser;
+	volatile @Nullable SqlFilter parser;
 
 	volatile LongConsumer afterRead = (balance) -> Thread.yield();
 
