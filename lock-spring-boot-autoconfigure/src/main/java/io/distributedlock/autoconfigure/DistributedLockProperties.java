@@ -474,7 +474,8 @@ public class DistributedLockProperties {
 
 		/**
 		 * Whether a transaction is rolled back instead of committed when its thread has
-		 * lost a lock that it has not released.
+		 * lost a lock that it has not released, or when Hibernate would store only a part
+		 * of it because the application is stopping.
 		 */
 		private boolean commitGuard = true;
 

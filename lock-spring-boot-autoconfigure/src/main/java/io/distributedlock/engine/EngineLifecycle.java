@@ -62,6 +62,8 @@ final class EngineLifecycle {
 
 	private volatile boolean stopped;
 
+	private volatile boolean stopping;
+
 	private volatile TransactionHooks transactionHooks = TransactionHooks.NONE;
 
 	private volatile PendingWrites pendingWrites = PendingWrites.NONE;
@@ -106,6 +108,13 @@ final class EngineLifecycle {
 	 */
 	@Nullable LockEngine current() {
 		return this.engine;
+	}
+
+	/**
+	 * Return whether {@link #stop} is running.
+	 */
+	boolean isStopping() {
+		return this.stopping;
 	}
 
 	boolean startsAtNextUse() {
@@ -200,6 +209,7 @@ final class EngineLifecycle {
 			this.stopped = true;
 			LockEngine engine = this.engine;
 			if (engine != null) {
+				this.stopping = true;
 				engine.lastHolders().await(timeout);
 				this.engine = null;
 				engine.stop();
@@ -207,6 +217,7 @@ final class EngineLifecycle {
 			}
 		}
 		finally {
+			this.stopping = false;
 			this.transition.unlock();
 		}
 	}

@@ -361,6 +361,28 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	}
 
 	/**
+	 * Return the key of a lock, held or lost, that the current thread has not released or
+	 * that one of its transactions keeps.
+	 * @return the key, or null if there is no such lock
+	 * @hidden
+	 */
+	@InternalApi
+	public @Nullable String keyOfThread() {
+		HeldLease lease = this.threadLeases.findAny();
+		return (lease != null) ? lease.key() : null;
+	}
+
+	/**
+	 * Return whether a stop is waiting for the last holders or for the store.
+	 * @return false before and after the stop
+	 * @hidden
+	 */
+	@InternalApi
+	public boolean isStopping() {
+		return this.lifecycle.isStopping();
+	}
+
+	/**
 	 * Return the store of the locks.
 	 * @return the store
 	 */

@@ -110,6 +110,16 @@ final class ThreadLeases {
 	}
 
 	/**
+	 * Find a lease, held or lost, that the current thread or its transaction has yet to
+	 * release.
+	 */
+	@Nullable HeldLease findAny() {
+		LeasesByKey held = this.leases.get();
+		return (held == null || held.isEmpty()) ? null
+				: held.all().filter((lease) -> !isGone(lease) && !lease.isLeftBehind()).findFirst().orElse(null);
+	}
+
+	/**
 	 * Return the keys of some leases, for an exception.
 	 */
 	static List<String> keys(Stream<HeldLease> leases) {

@@ -1,9 +1,13 @@
 package io.distributedlock.transaction;
 
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 
+import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
+import io.distributedlock.engine.LockTemplate;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
@@ -28,6 +32,36 @@ final class CommitGuard implements TransactionExecutionListener {
 		this.locks.addIfAbsent(locks);
 	}
 
+	/**
+	 * Return the key of a lock that the current thread or one of its transactions has, or
+	 * null if there is none.
+	 */
+	@Nullable String keyOfThread() {
+		Optional<LockLease> innermost = LockLease.current();
+		if (innermost.isPresent()) {
+			return innermost.get().key();
+		}
+		for (LockOperations locks : this.locks) {
+			String kept = (locks instanceof LockTemplate template) ? template.keyOfThread() : null;
+			if (kept != null) {
+				return kept;
+			}
+		}
+		return null;
+	}
+
+	/**
+	 * Return whether the shutdown is waiting for any locks to stop.
+	 */
+	boolean areLocksStopping() {
+		for (LockOperations locks : this.locks) {
+			if (locks instanceof LockTemplate template && template.isStopping()) {
+				return true;
+			}
+		}
+		return false;
+	}
+
 	@Override
 	public void beforeCommit(TransactionExecution transaction) {
 		for (LockOperations locks : this.locks) {
@@ -43,7 +77,7 @@ final class CommitGuard implements TransactionExecutionListener {
 		}
 	}
 
-	private static String describe(TransactionExecution transaction) {
+	static String describe(TransactionExecution transaction) {
 		String name = transaction.getTransactionName();
 		return name.isEmpty() ? "" : " '" + name + "'";
 	}

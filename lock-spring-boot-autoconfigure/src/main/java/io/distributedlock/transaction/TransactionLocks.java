@@ -9,11 +9,13 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.transaction.resource.ThreadResources;
+import jakarta.persistence.EntityManager;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.jta.JtaTransactionManager;
 import org.springframework.transaction.support.ResourceHolderSupport;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -79,6 +81,8 @@ final class TransactionLocks implements TransactionSynchronization {
 	private @Nullable Set<String> laterTransactions;
 
 	private Map<Object, Object> resourcesAtSuspension = Map.of();
+
+	private List<EntityManager> entityManagersOfJta = List.of();
 
 	private TransactionLocks(@Nullable Object manager, @Nullable TransactionExecution execution) {
 		this.manager = manager;
@@ -326,7 +330,19 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	@Override
 	public void beforeCompletion() {
+		if (ThreadResources.JPA_PRESENT && this.manager instanceof JtaTransactionManager) {
+			this.entityManagersOfJta = ThreadResources.Jpa.allOpenOrClosed();
+		}
 		moveToEnd();
+	}
+
+	/**
+	 * Return the entity managers that the thread had when this JTA transaction began to
+	 * complete. Spring takes them from the thread before it tells its listeners of the
+	 * commit.
+	 */
+	List<EntityManager> entityManagersOfJta() {
+		return this.entityManagersOfJta;
 	}
 
 	private void moveToEnd() {

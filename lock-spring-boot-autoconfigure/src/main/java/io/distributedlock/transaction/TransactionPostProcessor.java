@@ -44,7 +44,7 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 	/**
 	 * Create a post-processor.
 	 * @param commitGuard whether to prevent the commit of a transaction if its thread has
-	 * lost a lock
+	 * lost a lock, or if a stop would store only a part of it
 	 * @param poolGuard whether to keep locks and connection pools from stalling each
 	 * other
 	 * @param transactions the hooks of each {@link LockTemplate}
@@ -96,6 +96,9 @@ public final class TransactionPostProcessor implements BeanPostProcessor, Priori
 			putFirst(transactionManager, new TransactionListener(transactionManager, this.transactions.fences()));
 			if (this.guard != null) {
 				addListener(transactionManager, this.guard);
+				if (ClosedFactoryGuard.fits(transactionManager)) {
+					addListener(transactionManager, new ClosedFactoryGuard(transactionManager, this.guard));
+				}
 			}
 		}
 		if (this.guard != null && bean instanceof LockOperations locks) {

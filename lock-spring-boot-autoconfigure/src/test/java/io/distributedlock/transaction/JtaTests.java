@@ -1,6 +1,5 @@
 package io.distributedlock.transaction;
 
-import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -12,13 +11,7 @@ import java.util.function.Consumer;
 
 import javax.sql.DataSource;
 
-import com.arjuna.ats.arjuna.common.arjPropertyManager;
-import com.arjuna.ats.internal.arjuna.objectstore.VolatileStore;
-import com.arjuna.ats.internal.arjuna.utils.UuidProcessId;
-import com.arjuna.ats.jta.common.jtaPropertyManager;
 import io.agroal.api.AgroalDataSource;
-import io.agroal.api.configuration.supplier.AgroalDataSourceConfigurationSupplier;
-import io.agroal.narayana.NarayanaTransactionIntegration;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockLease;
@@ -31,9 +24,6 @@ import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
-import jakarta.transaction.TransactionManager;
-import org.h2.jdbcx.JdbcDataSource;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -79,16 +69,7 @@ class JtaTests {
 	@RegisterExtension
 	private final OwnLog log = new OwnLog();
 
-	private final TransactionManager narayana = com.arjuna.ats.jta.TransactionManager.transactionManager();
-
-	private final JtaTransactionManager manager = new JtaTransactionManager(this.narayana);
-
-	@BeforeAll
-	static void useNoFilesOrSockets() {
-		arjPropertyManager.getCoordinatorEnvironmentBean().setTransactionStatusManagerEnable(false);
-		arjPropertyManager.getCoreEnvironmentBean().setProcessImplementationClassName(UuidProcessId.class.getName());
-		arjPropertyManager.getObjectStoreEnvironmentBean().setObjectStoreType(VolatileStore.class.getName());
-	}
+	private final JtaTransactionManager manager = Narayana.manager();
 
 	@Test
 	void warnsOnceIfTheCallerHasQueriedASnapshot() {
@@ -356,19 +337,8 @@ class JtaTests {
 	}
 
 	private AgroalDataSource pool(String isolation) {
-		String url = "jdbc:h2:mem:%s;INIT=SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL %s"
-			.formatted(UUID.randomUUID(), isolation);
-		try {
-			return AgroalDataSource.from(new AgroalDataSourceConfigurationSupplier().metricsEnabled()
-				.connectionPoolConfiguration((pool) -> pool.maxSize(4)
-					.transactionIntegration(new NarayanaTransactionIntegration(this.narayana,
-							jtaPropertyManager.getJTAEnvironmentBean().getTransactionSynchronizationRegistry()))
-					.connectionFactoryConfiguration(
-							(connections) -> connections.jdbcUrl(url).connectionProviderClass(JdbcDataSource.class))));
-		}
-		catch (SQLException ex) {
-			throw new IllegalStateException(ex);
-		}
+		return Narayana.pool("jdbc:h2:mem:%s;INIT=SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL %s"
+			.formatted(UUID.randomUUID(), isolation), 4);
 	}
 
 	@Configuration(proxyBeanMethods = false)

@@ -1,7 +1,10 @@
 package io.distributedlock.transaction.resource;
 
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 import javax.sql.DataSource;
 
@@ -115,8 +118,29 @@ public final class ThreadResources {
 		 * @return the open entity manager, or null
 		 */
 		public static @Nullable EntityManager entityManagerIn(@Nullable Object resource) {
+			return in(resource, EntityManager::isOpen);
+		}
+
+		/**
+		 * Return the entity managers of the thread, even those that are closed.
+		 * @return the entity managers
+		 */
+		public static List<EntityManager> allOpenOrClosed() {
+			return all().values().stream().flatMap((resource) -> Stream.ofNullable(openOrClosedIn(resource))).toList();
+		}
+
+		/**
+		 * Return the entity manager that a resource holds, even if it is closed.
+		 * @param resource any resource
+		 * @return the entity manager, or null
+		 */
+		public static @Nullable EntityManager openOrClosedIn(@Nullable Object resource) {
+			return in(resource, (entityManager) -> true);
+		}
+
+		private static @Nullable EntityManager in(@Nullable Object resource, Predicate<EntityManager> wanted) {
 			try {
-				return (resource instanceof EntityManagerHolder holder && holder.getEntityManager().isOpen())
+				return (resource instanceof EntityManagerHolder holder && wanted.test(holder.getEntityManager()))
 						? holder.getEntityManager() : null;
 			}
 			catch (IllegalStateException ex) {

@@ -1,0 +1,90 @@
+package io.distributedlock.transaction;
+
+import io.distributedlock.LockException;
+import io.distributedlock.transaction.hibernate.HibernateContext;
+import io.distributedlock.transaction.resource.ThreadResources;
+import jakarta.persistence.EntityManager;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.dao.DataAccessResourceFailureException;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.jta.JtaTransactionManager;
+import org.springframework.transaction.support.ResourceTransactionManager;
+
+/**
+ * Prevents the commit of a transaction whose Hibernate session has a closed factory.
+ * Hibernate would skip the flush, and still commit what it has written so far. A closed
+ * session cannot be asked for its changes, so a transaction without any fails, too.
+ * <p>
+ * The guard applies to threads that have a lock. While the locks stop, it applies to all
+ * threads, because the JVM would have ended without that wait. At other times, unlocked
+ * threads commit as they do without the library.
+ *
+ * @param manager the transaction manager
+ * @param locks knows the locks of the application
+ */
+record ClosedFactoryGuard(Object manager, CommitGuard locks) implements TransactionExecutionListener {
+
+	private static final Log logger = LogFactory.getLog(ClosedFactoryGuard.class);
+
+	/**
+	 * Return whether the transactions of a manager can have Hibernate sessions.
+	 */
+	static boolean fits(Object manager) {
+		return ThreadResources.HIBERNATE_PRESENT
+				&& (manager instanceof ResourceTransactionManager || manager instanceof JtaTransactionManager);
+	}
+
+	@Override
+	public void beforeCommit(TransactionExecution transaction) {
+		if (transaction.isReadOnly() || !transaction.isNewTransaction()) {
+			return;
+		}
+		String key = this.locks.keyOfThread();
+		if (key == null && !this.locks.areLocksStopping()) {
+			return;
+		}
+		// Each session is checked twice, because its factory can still close before the
+		// flush
+		if (this.manager instanceof ResourceTransactionManager local) {
+			HibernateContext context = contextOf(local);
+			if (context != null) {
+				check(context, transaction, key);
+				context.afterFlushOfCommit(() -> check(context, transaction, key));
+			}
+		}
+		else if (TransactionLocks.isOpen()) {
+			for (EntityManager entityManager : TransactionLocks.current().entityManagersOfJta()) {
+				HibernateContext context = HibernateContext.ofOpenOrClosed(entityManager);
+				if (context != null && context.usesJta()) {
+					check(context, transaction, key);
+					context.afterFlushOfJtaCommit(() -> check(context, transaction, key));
+				}
+			}
+		}
+	}
+
+	private static @Nullable HibernateContext contextOf(ResourceTransactionManager manager) {
+		Object factory = manager.getResourceFactory();
+		Object resource = (factory != null) ? ThreadResources.get(factory) : null;
+		return HibernateContext.ofOpenOrClosed(ThreadResources.Jpa.openOrClosedIn(resource));
+	}
+
+	private static void check(HibernateContext context, TransactionExecution transaction, @Nullable String key) {
+		if (!context.hasClosedFactory()) {
+			return;
+		}
+		String message = ("Hibernate's factory is closed, so the transaction%s%s was rolled back. A commit would have "
+				+ "left out the changes that were not flushed yet. Earlier commits and calls to other systems are not "
+				+ "undone. Let such work end before Spring destroys the beans, as in docs/operations/shutdown.md.")
+			.formatted(CommitGuard.describe(transaction),
+					(key != null) ? " under lock '" + LockException.printable(key) + "'" : "");
+		// Spring replaces the exception if it then fails to clean up the closed session
+		logger.warn(message);
+		throw new DataAccessResourceFailureException(message);
+	}
+
+}

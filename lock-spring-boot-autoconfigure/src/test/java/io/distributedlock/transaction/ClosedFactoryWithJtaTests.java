@@ -1,0 +1,38 @@
+package io.distributedlock.transaction;
+
+import io.agroal.api.AgroalDataSource;
+import jakarta.persistence.EntityManagerFactory;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+
+import org.springframework.transaction.UnexpectedRollbackException;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+/**
+ * Tests {@link ClosedFactoryGuard} with the JTA transactions of Narayana.
+ */
+class ClosedFactoryWithJtaTests extends AbstractClosedFactoryTests {
+
+	@AutoClose
+	private final AgroalDataSource pool = Narayana.pool(this.url, WORKERS);
+
+	@Override
+	EntityManagerFactory createFactory() {
+		return jpaFactory(this.pool, true);
+	}
+
+	@Override
+	AbstractPlatformTransactionManager createManager(EntityManagerFactory factory) {
+		return Narayana.manager();
+	}
+
+	@Test
+	void transactionThatIsMarkedForRollbackFailsAsWithoutTheGuard() {
+		assertThatExceptionOfType(UnexpectedRollbackException.class).isThrownBy(
+				() -> this.till.locked(1, () -> pay(() -> this.manager.rollback(this.manager.getTransaction(null)))));
+		assertStored();
+	}
+
+}
