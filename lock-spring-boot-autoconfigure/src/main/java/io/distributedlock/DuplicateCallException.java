@@ -61,7 +61,8 @@ public class DuplicateCallException extends LockNotAcquiredException {
 	}
 
 	/**
-	 * Return for how long calls are still refused.
+	 * Return for how long calls are still refused. With several keys, that is the longest
+	 * of their times that is known.
 	 * @return the time, or null if it is unknown, as when the first call still awaits the
 	 * commit of the caller's own transaction
 	 */

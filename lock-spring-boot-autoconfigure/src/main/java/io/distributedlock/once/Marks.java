@@ -194,24 +194,33 @@ public final class Marks {
 
 		private @Nullable Mark found;
 
-		private Duration left = Duration.ZERO;
+		private boolean timeIsKnown;
+
+		/**
+		 * Calls are refused until the last of their marks has ended.
+		 */
+		private Duration longest = Duration.ZERO;
 
 		synchronized void add(Mark mark, @Nullable Duration time) {
 			if (time == null) {
 				this.newKeys.add(mark.lock().key());
+				return;
+			}
+			if (time.compareTo(this.longest) > 0) {
+				this.longest = time;
 			}
 			// The lowest key is reported, whichever reply comes first, because the key
 			// decides which annotation handles the duplicate
-			else if (this.found == null || mark.lock().key().compareTo(this.found.lock().key()) < 0) {
+			if (this.found == null || mark.lock().key().compareTo(this.found.lock().key()) < 0) {
 				this.found = mark;
-				this.left = time;
+				this.timeIsKnown = !time.isZero();
 			}
 		}
 
 		synchronized void refuseDuplicate(long start) {
 			if (this.found != null) {
 				throw new DuplicateCallException(this.found.lock().key(), this.found.method(),
-						Duration.ofNanos(System.nanoTime() - start), this.left.isZero() ? null : this.left,
+						Duration.ofNanos(System.nanoTime() - start), this.timeIsKnown ? this.longest : null,
 						this.newKeys);
 			}
 		}

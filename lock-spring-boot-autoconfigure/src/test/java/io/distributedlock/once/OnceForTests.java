@@ -168,6 +168,18 @@ class OnceForTests {
 	}
 
 	@Test
+	void duplicateOfSeveralMarksHasTheFirstKeyAndTheLongestTime() {
+		this.orders.sendCode("address", "phone");
+		assertThatExceptionOfType(DuplicateCallException.class)
+			.isThrownBy(() -> this.orders.sendCode("address", "phone"))
+			.satisfies((ex) -> assertThat(ex.getKey()).isEqualTo("address::address"))
+			.satisfies((ex) -> assertThat(ex.getRemaining()).isGreaterThan(Duration.ofMinutes(1)));
+		assertThatExceptionOfType(DuplicateCallException.class)
+			.isThrownBy(() -> this.orders.sendCode("address", "another phone"))
+			.satisfies((ex) -> assertThat(ex.getRemaining()).isLessThanOrEqualTo(Duration.ofMinutes(1)));
+	}
+
+	@Test
 	void reentryIsPartOfTheCall() throws Exception {
 		assertThat(this.orders.pay(ID, () -> this.orders.pay(ID, PAID))).isEqualTo("paid");
 		assertDuplicate(() -> this.orders.pay(ID, PAID));
@@ -645,6 +657,11 @@ class OnceForTests {
 	}
 
 	static class Orders {
+
+		@DistributedLock(name = "phone", key = "#phone", onceFor = "2m")
+		@DistributedLock(name = "address", key = "#address", onceFor = "1m")
+		void sendCode(String address, String phone) {
+		}
 
 		@Transactional("blocking")
 		String transaction(Callable<String> work) throws Exception {
