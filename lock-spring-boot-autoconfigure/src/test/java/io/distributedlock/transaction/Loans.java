@@ -17,6 +17,7 @@ import jakarta.persistence.JoinColumn;
 import jakarta.persistence.JoinTable;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.MappedSuperclass;
+import jakarta.persistence.OneToOne;
 import jakarta.persistence.SecondaryTable;
 import org.hibernate.annotations.NotFound;
 import org.hibernate.annotations.NotFoundAction;
@@ -173,6 +174,32 @@ final class Loans {
 	}
 
 	record CoinageId(long mint, int batch) {
+	}
+
+	@Entity(name = "Deed")
+	static class Deed extends Numbered {
+
+		@ManyToOne
+		Loan loan;
+
+		@OneToOne(mappedBy = "deed")
+		Seal seal;
+
+	}
+
+	@Entity(name = "Seal")
+	static class Seal extends Numbered {
+
+		@OneToOne
+		Deed deed;
+
+		private Seal() {
+		}
+
+		Seal(long id) {
+			this.id = id;
+		}
+
 	}
 
 }

@@ -8,6 +8,7 @@ import io.distributedlock.transaction.Loans.Counted;
 import io.distributedlock.transaction.Loans.Numbered;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -35,7 +36,9 @@ class UnusualMappingsTests extends AbstractJpaTests {
 				merge into Purse (id, uses, pieces, mint_id) values (1, 0, 0, 1);
 				merge into Coin (id, uses, mint_id) values (1, 0, 1);
 				merge into Cheque (id, uses, coin_id) values (1, 0, 1);
-				merge into Coinage (mint_id, batch, uses) values (1, 2, 0)""");
+				merge into Coinage (mint_id, batch, uses) values (1, 2, 0);
+				merge into Deed (id, uses, loan_id) values (1, 0, 1), (2, 0, 1);
+				merge into Seal (id, uses, deed_id) values (1, 0, 1)""");
 	}
 
 	/**
@@ -45,7 +48,7 @@ class UnusualMappingsTests extends AbstractJpaTests {
 		return List.of("Borrower where id = 1", "Borrower where id = 2", "Loan where id = 1", "Repayment where id = 1",
 				"Repayment where id = 2", "Pledge where page = 1", "Pledge where page = 2", "Lender where id = 1",
 				"Lender where id = 2", "Purse where id = 1", "Coin where id = 1", "Cheque where id = 1",
-				"Coinage where batch = 2");
+				"Coinage where batch = 2", "Deed where id = 1", "Deed where id = 2");
 	}
 
 	@ParameterizedTest
@@ -87,6 +90,25 @@ class UnusualMappingsTests extends AbstractJpaTests {
 					(lease) -> this.transaction.execute((status) -> query(row).uses++));
 		});
 		assertThat(column("select uses from " + row)).containsExactly("6");
+	}
+
+	/**
+	 * MariaDB and MySQL would lock the rows of each joined table.
+	 */
+	@Test
+	void guardJoinsNoTableBecauseOfAnInverseReferenceToAPrivateConstructor() {
+		List<String> statements = new ArrayList<>();
+		inTransaction(() -> {
+			Counted early = query("Deed where id = 1");
+			beforeEachStatement((sql) -> {
+				statements.add(sql);
+				return sql;
+			});
+			inLock(() -> early.uses++);
+		});
+		assertThat(statements).filteredOn((sql) -> sql.endsWith(" for update"))
+			.isNotEmpty()
+			.allMatch((sql) -> sql.contains(" from Deed ") && !sql.contains(" join ") && !sql.startsWith("select 1 "));
 	}
 
 	private static void useAsAnotherHolder(String row) {

@@ -66,7 +66,9 @@ final class EmptyGraph {
 		if (attribute instanceof ComponentType component) {
 			return Arrays.stream(component.getSubtypes()).anyMatch(this::failsAsProxy);
 		}
-		if (!(attribute instanceof EntityType reference)) {
+		// An optional one-to-one without a column of its own never gets a proxy, because
+		// Hibernate must load it to learn whether it is null
+		if (!(attribute instanceof EntityType reference) || (reference.isOneToOne() && reference.isNullable())) {
 			return false;
 		}
 		EntityPersister target = reference.getAssociatedEntityPersister(this.session.getFactory());
