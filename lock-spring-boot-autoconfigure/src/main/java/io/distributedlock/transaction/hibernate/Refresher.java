@@ -13,7 +13,6 @@ import java.util.stream.Stream;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
-import org.hibernate.resource.jdbc.spi.LogicalConnectionImplementor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,14 +27,17 @@ final class Refresher {
 
 	private final MappedTables tables;
 
+	private final ReloadTransaction transaction;
+
 	private final DeletedEntities deleted;
 
 	private boolean active;
 
-	Refresher(SessionImplementor session, EntityTracker entities, MappedTables tables) {
+	Refresher(SessionImplementor session, EntityTracker entities, MappedTables tables, ReloadTransaction transaction) {
 		this.session = session;
 		this.entities = entities;
 		this.tables = tables;
+		this.transaction = transaction;
 		this.deleted = new DeletedEntities(session);
 	}
 
@@ -52,8 +54,7 @@ final class Refresher {
 	 * @param routed whether the data source chooses a database for each connection
 	 */
 	void refreshNamed(LockedCall call, LockedCode code, boolean routed) {
-		LogicalConnectionImplementor connection = this.session.getJdbcCoordinator().getLogicalConnection();
-		boolean connected = connection.isPhysicallyConnected();
+		boolean connected = this.session.getJdbcCoordinator().getLogicalConnection().isPhysicallyConnected();
 		List<TrackedEntity> due = new ArrayList<>();
 		for (TrackedEntity entity : NamedEntities.of(call, this.entities)) {
 			boolean fromThisConnection = connected
@@ -77,10 +78,10 @@ final class Refresher {
 			}
 		}
 		finally {
-			this.session.afterOperation(true);
-			if (!connected && connection.isPhysicallyConnected() && !this.session.isTransactionInProgress()) {
-				connection.manualDisconnect();
+			if (!connected) {
+				this.transaction.returnConnection();
 			}
+			this.session.afterOperation(true);
 		}
 	}
 
@@ -175,7 +176,7 @@ final class Refresher {
 			byType.computeIfAbsent(entity.type(), (type) -> new ArrayList<>()).add(entity);
 		}
 		Map<TrackedEntity, String> problems = new LinkedHashMap<>();
-		whileActive(() -> byType.values().forEach((group) -> this.tables.read(this.session, group.get(0), () -> {
+		whileActive(() -> byType.values().forEach((group) -> this.tables.read(this.transaction, group.get(0), () -> {
 			Map<TrackedEntity, LoadedEntity> current = new LinkedHashMap<>();
 			boolean anyChanged = false;
 			for (Map.Entry<TrackedEntity, Boolean> each : compare(group, reason, query != null, problems).entrySet()) {

@@ -54,6 +54,8 @@ final class TrackedSession implements SessionEventListener {
 
 	private final EntityTracker entities;
 
+	private final ReloadTransaction reloadTransaction;
+
 	private final Refresher refresher;
 
 	private final LostUpdateGuard guard;
@@ -70,7 +72,8 @@ final class TrackedSession implements SessionEventListener {
 	TrackedSession(SessionImplementor session, MappedTables tables, Runnable onClose) {
 		this.session = session;
 		this.entities = new EntityTracker(session);
-		this.refresher = new Refresher(session, this.entities, tables);
+		this.reloadTransaction = new ReloadTransaction(session);
+		this.refresher = new Refresher(session, this.entities, tables, this.reloadTransaction);
 		this.guard = new LostUpdateGuard(session);
 		this.onClose = onClose;
 	}
@@ -274,6 +277,11 @@ final class TrackedSession implements SessionEventListener {
 	public void transactionCompletion(boolean successful) {
 		this.keptSince.clear();
 		this.running.forEach(LockedCode::snapshotEnded);
+	}
+
+	@Override
+	public void jdbcConnectionReleaseStart() {
+		this.reloadTransaction.beforeReturnOfConnection();
 	}
 
 	@Override

@@ -1,0 +1,216 @@
+package io.distributedlock.transaction.hibernate;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Savepoint;
+
+import io.distributedlock.transaction.resource.ThreadResources;
+import org.hibernate.dialect.CockroachDialect;
+import org.hibernate.dialect.Dialect;
+import org.hibernate.dialect.MySQLDialect;
+import org.hibernate.dialect.PostgreSQLDialect;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.resource.jdbc.spi.LogicalConnectionImplementor;
+import org.jspecify.annotations.Nullable;
+
+import org.springframework.jdbc.datasource.ConnectionHolder;
+
+/**
+ * Begins and ends the database transaction around the reloads of one session. Not every
+ * pool resets a connection, so none may return to its pool with a changed auto-commit, or
+ * with a transaction that a reload has begun.
+ */
+final class ReloadTransaction {
+
+	private final SessionImplementor session;
+
+	/**
+	 * The connection of the running read. It becomes null if a callback of an entity runs
+	 * a query after which Hibernate returns that connection to its pool.
+	 */
+	private @Nullable Connection held;
+
+	private boolean suspendsAutoCommit;
+
+	private @Nullable SQLException failureOfReturn;
+
+	ReloadTransaction(SessionImplementor session) {
+		this.session = session;
+	}
+
+	SessionImplementor session() {
+		return this.session;
+	}
+
+	/**
+	 * Return whether a failed read would end the transaction, and a savepoint can prevent
+	 * that. JTA allows no savepoint.
+	 */
+	boolean endsOnFailure() {
+		Dialect dialect = this.session.getJdbcServices().getDialect();
+		return (dialect instanceof PostgreSQLDialect || dialect instanceof CockroachDialect) && !usesJta();
+	}
+
+	/**
+	 * Return whether a read must not use auto-commit. PostgreSQL returns a large object
+	 * only inside a transaction. On PostgreSQL, MySQL and MariaDB, a router may also send
+	 * a read with auto-commit to a replica that lacks the last holder's write.
+	 */
+	private boolean isNeeded() {
+		return endsOnFailure() || this.session.getJdbcServices().getDialect() instanceof MySQLDialect;
+	}
+
+	private boolean usesJta() {
+		return this.session.getTransactionCoordinator().getTransactionCoordinatorBuilder().isJta();
+	}
+
+	/**
+	 * Run a read in a transaction where it needs one, and so that its failure leaves the
+	 * connection usable.
+	 */
+	void run(Runnable read) {
+		if (usesJta()) {
+			read.run();
+			return;
+		}
+		Connection connection = this.session.getJdbcCoordinator().getLogicalConnection().getPhysicalConnection();
+		this.held = connection;
+		this.failureOfReturn = null;
+		try {
+			if (isNeeded() && connection.getAutoCommit()) {
+				runWithoutAutoCommit(connection, read);
+			}
+			else if (endsOnFailure()) {
+				runBehindSavepoint(connection, read);
+			}
+			else {
+				read.run();
+			}
+			if (this.failureOfReturn != null) {
+				throw this.failureOfReturn;
+			}
+		}
+		catch (SQLException ex) {
+			throw convert(ex);
+		}
+		finally {
+			this.held = null;
+		}
+	}
+
+	private void runWithoutAutoCommit(Connection connection, Runnable read) throws SQLException {
+		connection.setAutoCommit(false);
+		this.suspendsAutoCommit = true;
+		try {
+			read.run();
+		}
+		finally {
+			this.suspendsAutoCommit = false;
+			if (this.held != null && !connection.isClosed()) {
+				// A commit keeps what a callback has written, as auto-commit would. But
+				// on PostgreSQL, only a rollback succeeds after a failed read.
+				restoreAutoCommit(connection, !endsOnFailure());
+			}
+		}
+	}
+
+	private static void restoreAutoCommit(Connection connection, boolean commit) throws SQLException {
+		try {
+			if (commit) {
+				connection.commit();
+			}
+			else {
+				connection.rollback();
+			}
+		}
+		finally {
+			if (!connection.isClosed()) {
+				connection.setAutoCommit(true);
+			}
+		}
+	}
+
+	/**
+	 * A full rollback would also undo what was set when the connection was taken.
+	 */
+	private void runBehindSavepoint(Connection connection, Runnable read) throws SQLException {
+		Savepoint savepoint = connection.setSavepoint();
+		boolean failed = true;
+		try {
+			read.run();
+			failed = false;
+		}
+		finally {
+			if (this.held != null && !connection.isClosed()) {
+				if (failed) {
+					connection.rollback(savepoint);
+				}
+				connection.releaseSavepoint(savepoint);
+			}
+		}
+	}
+
+	/**
+	 * End the transaction of a running read, because Hibernate is about to return its
+	 * connection.
+	 */
+	void beforeReturnOfConnection() {
+		Connection connection = this.held;
+		this.held = null;
+		try {
+			if (connection == null || connection.isClosed()) {
+				return;
+			}
+			if (this.suspendsAutoCommit) {
+				restoreAutoCommit(connection, true);
+			}
+			else {
+				endImplicitTransaction(connection);
+			}
+		}
+		catch (SQLException ex) {
+			// An exception would keep the connection from its pool, so the read fails
+			// later
+			this.failureOfReturn = ex;
+		}
+	}
+
+	/**
+	 * Return a connection that the session has taken only for a reload, unless a
+	 * transaction of the application needs it.
+	 */
+	void returnConnection() {
+		LogicalConnectionImplementor connection = this.session.getJdbcCoordinator().getLogicalConnection();
+		if (connection.isPhysicallyConnected() && !this.session.isTransactionInProgress()) {
+			try {
+				endImplicitTransaction(connection.getPhysicalConnection());
+			}
+			catch (SQLException ex) {
+				throw convert(ex);
+			}
+			finally {
+				connection.manualDisconnect();
+			}
+		}
+	}
+
+	/**
+	 * Roll back the transaction that a read has begun in a pool without auto-commit, as
+	 * most pools would. The next user of the connection would otherwise read from its
+	 * snapshot. If the thread has any transaction, the connection may belong to that.
+	 */
+	private void endImplicitTransaction(Connection connection) throws SQLException {
+		if (!usesJta() && !this.session.isTransactionInProgress() && !connection.isClosed()
+				&& !connection.getAutoCommit()
+				&& ThreadResources.all().values().stream().noneMatch(ConnectionHolder.class::isInstance)) {
+			connection.rollback();
+		}
+	}
+
+	private RuntimeException convert(SQLException failure) {
+		return this.session.getJdbcServices()
+			.getSqlExceptionHelper()
+			.convert(failure, "Could not begin or end a reload");
+	}
+
+}
