@@ -88,8 +88,7 @@ class ReloadTransactionTests {
 	void connectionThatACallbackReturnsHasAutoCommitAndKeepsItsWrites(String database) throws SQLException {
 		inRequest(database, (view, crate) -> {
 			crate.onLoad = () -> {
-				view.unwrap(Session.class)
-					.doWork((same) -> same.createStatement().execute("update Crate set stock = 7 where id = 2"));
+				writeSecondStock(view);
 				query(view);
 			};
 			reload(crate);
@@ -143,6 +142,18 @@ class ReloadTransactionTests {
 	}
 
 	@Test
+	void uncommittedWriteOnAConnectionOfTheApplicationIsNotRolledBack() throws SQLException {
+		this.connection.setAutoCommit(false);
+		inRequest("PostgreSQL", (view, crate) -> {
+			crate.onLoad = () -> query(view);
+			writeSecondStock(view);
+			reload(crate);
+		});
+		this.connection.commit();
+		assertThat(secondStock(this.otherWriter)).isEqualTo(7);
+	}
+
+	@Test
 	void transactionOfTheCallerOnTheSameConnectionIsNotRolledBack() {
 		inRequest("MariaDB", (view, crate) -> new TransactionTemplate(new DataSourceTransactionManager(this.pool))
 			.executeWithoutResult((status) -> {
@@ -182,6 +193,11 @@ class ReloadTransactionTests {
 	 */
 	private static void query(EntityManager view) {
 		view.createQuery("select count(*) from Crate").getSingleResult();
+	}
+
+	private static void writeSecondStock(EntityManager view) {
+		view.unwrap(Session.class)
+			.doWork((same) -> same.createStatement().execute("update Crate set stock = 7 where id = 2"));
 	}
 
 	private static int secondStock(JdbcTemplate database) {

@@ -68,20 +68,26 @@ final class Refresher {
 			return;
 		}
 		try {
-			Runnable refresh = () -> refresh(due, Reason.NAMED, null, code);
-			if (due.stream().allMatch(this::isFromThisTransaction)) {
-				refresh.run();
+			if (connected) {
+				reloadNamed(due, code);
 			}
 			else {
-				// Without a tenant, eager associations may come from the default schema
-				this.entities.readAsOld(code, refresh);
+				this.transaction.withBorrowedConnection(() -> reloadNamed(due, code));
 			}
 		}
 		finally {
-			if (!connected) {
-				this.transaction.returnConnection();
-			}
 			this.session.afterOperation(true);
+		}
+	}
+
+	private void reloadNamed(List<TrackedEntity> due, LockedCode code) {
+		Runnable refresh = () -> refresh(due, Reason.NAMED, null, code);
+		if (due.stream().allMatch(this::isFromThisTransaction)) {
+			refresh.run();
+		}
+		else {
+			// Without a tenant, eager associations may come from the default schema
+			this.entities.readAsOld(code, refresh);
 		}
 	}
 

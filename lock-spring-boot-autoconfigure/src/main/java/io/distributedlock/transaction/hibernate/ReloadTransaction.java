@@ -32,6 +32,12 @@ final class ReloadTransaction {
 
 	private boolean suspendsAutoCommit;
 
+	/**
+	 * Whether the session has a connection only for the sake of a reload. Any other
+	 * connection may have uncommitted writes of the application.
+	 */
+	private boolean borrowed;
+
 	private @Nullable SQLException failureOfReturn;
 
 	ReloadTransaction(SessionImplementor session) {
@@ -164,7 +170,7 @@ final class ReloadTransaction {
 			if (this.suspendsAutoCommit) {
 				restoreAutoCommit(connection, true);
 			}
-			else {
+			else if (this.borrowed) {
 				endImplicitTransaction(connection);
 			}
 		}
@@ -176,10 +182,21 @@ final class ReloadTransaction {
 	}
 
 	/**
-	 * Return a connection that the session has taken only for a reload, unless a
-	 * transaction of the application needs it.
+	 * Run reloads for which the session must take a connection, and return that
+	 * connection unless a transaction of the application needs it.
 	 */
-	void returnConnection() {
+	void withBorrowedConnection(Runnable reloads) {
+		this.borrowed = true;
+		try {
+			reloads.run();
+		}
+		finally {
+			this.borrowed = false;
+			returnConnection();
+		}
+	}
+
+	private void returnConnection() {
 		LogicalConnectionImplementor connection = this.session.getJdbcCoordinator().getLogicalConnection();
 		if (connection.isPhysicallyConnected() && !this.session.isTransactionInProgress()) {
 			try {
