@@ -1,7 +1,7 @@
 package io.distributedlock.transaction;
 
 import io.distributedlock.LockException;
-import io.distributedlock.transaction.hibernate.HibernateContext;
+import io.distributedlock.transaction.hibernate.ClosedFactoryCheck;
 import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
 import org.apache.commons.logging.Log;
@@ -47,36 +47,23 @@ record ClosedFactoryGuard(Object manager, CommitGuard locks) implements Transact
 		if (key == null && !this.locks.areLocksStopping()) {
 			return;
 		}
-		// Each session is checked twice, because its factory can still close before the
-		// flush
+		Runnable refusal = () -> refuse(transaction, key);
 		if (this.manager instanceof ResourceTransactionManager local) {
-			HibernateContext context = contextOf(local);
-			if (context != null) {
-				check(context, transaction, key);
-				context.afterFlushOfCommit(() -> check(context, transaction, key));
+			Object factory = local.getResourceFactory();
+			EntityManager entityManager = (factory != null)
+					? ThreadResources.Jpa.openOrClosedIn(ThreadResources.get(factory)) : null;
+			if (entityManager != null) {
+				ClosedFactoryCheck.run(entityManager, factory, false, refusal);
 			}
 		}
 		else if (TransactionLocks.isOpen()) {
-			for (EntityManager entityManager : TransactionLocks.current().entityManagersOfJta()) {
-				HibernateContext context = HibernateContext.ofOpenOrClosed(entityManager);
-				if (context != null && context.usesJta()) {
-					check(context, transaction, key);
-					context.afterFlushOfJtaCommit(() -> check(context, transaction, key));
-				}
-			}
+			TransactionLocks.current()
+				.entityManagersOfJta()
+				.forEach((factory, entityManager) -> ClosedFactoryCheck.run(entityManager, factory, true, refusal));
 		}
 	}
 
-	private static @Nullable HibernateContext contextOf(ResourceTransactionManager manager) {
-		Object factory = manager.getResourceFactory();
-		Object resource = (factory != null) ? ThreadResources.get(factory) : null;
-		return HibernateContext.ofOpenOrClosed(ThreadResources.Jpa.openOrClosedIn(resource));
-	}
-
-	private static void check(HibernateContext context, TransactionExecution transaction, @Nullable String key) {
-		if (!context.hasClosedFactory()) {
-			return;
-		}
+	private static void refuse(TransactionExecution transaction, @Nullable String key) {
 		String message = ("Hibernate's factory is closed, so the transaction%s%s was rolled back. A commit would have "
 				+ "left out the changes that were not flushed yet. Earlier commits and calls to other systems are not "
 				+ "undone. Let such work end before Spring destroys the beans, as in docs/operations/shutdown.md.")

@@ -82,7 +82,7 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	private Map<Object, Object> resourcesAtSuspension = Map.of();
 
-	private List<EntityManager> entityManagersOfJta = List.of();
+	private Map<Object, EntityManager> entityManagersOfJta = Map.of();
 
 	private TransactionLocks(@Nullable Object manager, @Nullable TransactionExecution execution) {
 		this.manager = manager;
@@ -338,10 +338,10 @@ final class TransactionLocks implements TransactionSynchronization {
 
 	/**
 	 * Return the entity managers that the thread had when this JTA transaction began to
-	 * complete. Spring takes them from the thread before it tells its listeners of the
-	 * commit.
+	 * complete, by their factories. Spring takes them from the thread before it tells its
+	 * listeners of the commit.
 	 */
-	List<EntityManager> entityManagersOfJta() {
+	Map<Object, EntityManager> entityManagersOfJta() {
 		return this.entityManagersOfJta;
 	}
 

@@ -46,6 +46,7 @@ import org.springframework.core.NestedExceptionUtils;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
@@ -171,14 +172,7 @@ abstract class AbstractClosedFactoryTests {
 
 	@Test
 	void factoryThatClosesBetweenTheCheckAndTheFlushIsNoticed() {
-		this.manager.addListener(new TransactionExecutionListener() {
-
-			@Override
-			public void beforeCommit(TransactionExecution transaction) {
-				AbstractClosedFactoryTests.this.factory.close();
-			}
-
-		});
+		closeFactoryJustBeforeTheFlushOf(this.manager);
 		assertRolledBack(() -> this.till.locked(1, () -> pay(NOTHING)));
 	}
 
@@ -308,6 +302,31 @@ abstract class AbstractClosedFactoryTests {
 		bean.setManagedTypes(PersistenceManagedTypes.of(Bill.class.getName()));
 		bean.afterPropertiesSet();
 		return bean.getObject();
+	}
+
+	/**
+	 * Do what open-in-view does, but leave the session open, because its close would
+	 * fail.
+	 */
+	static void inView(EntityManagerFactory factory, Runnable request) {
+		TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(factory.createEntityManager()));
+		try {
+			request.run();
+		}
+		finally {
+			TransactionSynchronizationManager.unbindResource(factory);
+		}
+	}
+
+	void closeFactoryJustBeforeTheFlushOf(AbstractPlatformTransactionManager transactions) {
+		transactions.addListener(new TransactionExecutionListener() {
+
+			@Override
+			public void beforeCommit(TransactionExecution transaction) {
+				AbstractClosedFactoryTests.this.factory.close();
+			}
+
+		});
 	}
 
 	void inTransaction(Runnable code) {

@@ -4,26 +4,31 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.PersistenceException;
 import org.hibernate.Session;
+import org.hibernate.SessionFactory;
 import org.hibernate.Transaction;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.Answers;
 
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
-import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
+import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.BDDMockito.willThrow;
 import static org.mockito.Mockito.mock;
 
 /**
@@ -44,7 +49,7 @@ class ClosedFactoryWithJpaTests extends AbstractClosedFactoryTests {
 
 	@Test
 	void logHasTheCauseIfSpringReplacesTheExceptionUnderOpenInView() {
-		inView(() -> {
+		inView(this.factory, () -> {
 			// This entity makes the library watch the session
 			inTransaction(() -> pay(NOTHING));
 			assertThatIllegalStateException().isThrownBy(() -> this.till.locked(1, () -> pay(this.factory::close)));
@@ -74,7 +79,7 @@ class ClosedFactoryWithJpaTests extends AbstractClosedFactoryTests {
 	void managerForJdbcCommitsBesideASessionWithAClosedFactory() {
 		TransactionTemplate jdbc = guarded(new DataSourceTransactionManager(this.source));
 		try (LockLease lease = this.locks.acquire(LockSpec.of("bill"))) {
-			inView(() -> jdbc.executeWithoutResult((status) -> {
+			inView(this.factory, () -> jdbc.executeWithoutResult((status) -> {
 				new JdbcTemplate(this.source).update("insert into Bill (paid) values (?)", AMOUNT);
 				this.factory.close();
 			}));
@@ -82,12 +87,40 @@ class ClosedFactoryWithJpaTests extends AbstractClosedFactoryTests {
 		assertStored(AMOUNT);
 	}
 
+	@ParameterizedTest
+	@ValueSource(booleans = { true, false })
+	void wrapperThatHidesTheSessionIsRolledBack(boolean closesJustBeforeTheFlush) {
+		EntityManagerFactory wrapper = mock(EntityManagerFactory.class, delegatesTo(this.factory));
+		willAnswer((call) -> mock(EntityManager.class, delegatesTo(this.factory.createEntityManager()))).given(wrapper)
+			.createEntityManager();
+		this.entities = SharedEntityManagerCreator.createSharedEntityManager(wrapper);
+		JpaTransactionManager other = new JpaTransactionManager(wrapper);
+		TransactionTemplate transaction = guarded(other);
+		closeFactoryJustBeforeTheFlushOf(other);
+		assertRolledBack(() -> {
+			try (LockLease lease = this.locks.acquire(LockSpec.of("bill"))) {
+				transaction
+					.executeWithoutResult((status) -> pay(closesJustBeforeTheFlush ? NOTHING : this.factory::close));
+			}
+		});
+	}
+
+	@Test
+	void closedFactoryOfAnotherProviderIsLeftAlone() {
+		EntityManagerFactory other = mock(Answers.RETURNS_DEEP_STUBS);
+		willThrow(new PersistenceException("Unknown type")).given(other).unwrap(SessionFactory.class);
+		try (LockLease lease = this.locks.acquire(LockSpec.of("bill"))) {
+			guarded(new JpaTransactionManager(other)).executeWithoutResult((status) -> NOTHING.run());
+		}
+		then(other.createEntityManager().getTransaction()).should().commit();
+	}
+
 	/**
-	 * A mock says that it is not open, as the closed factory of any provider does.
+	 * A mock says that it is not open, as a closed factory does.
 	 */
 	@ParameterizedTest
 	@ValueSource(classes = { EntityManager.class, Session.class, SessionImplementor.class })
-	void otherProvidersAndMocksCommit(Class<? extends EntityManager> type) {
+	void mocksCommit(Class<? extends EntityManager> type) {
 		EntityManagerFactory other = mock();
 		EntityManager entityManager = mock(type);
 		given(other.createEntityManager()).willReturn(entityManager);
@@ -101,17 +134,6 @@ class ClosedFactoryWithJpaTests extends AbstractClosedFactoryTests {
 	private TransactionTemplate guarded(AbstractPlatformTransactionManager other) {
 		this.context.getBean(TransactionPostProcessor.class).postProcessBeforeInitialization(other, "other");
 		return new TransactionTemplate(other);
-	}
-
-	private void inView(Runnable request) {
-		TransactionSynchronizationManager.bindResource(this.factory,
-				new EntityManagerHolder(this.factory.createEntityManager()));
-		try {
-			request.run();
-		}
-		finally {
-			TransactionSynchronizationManager.unbindResource(this.factory);
-		}
 	}
 
 }

@@ -2,6 +2,7 @@ package io.distributedlock.transaction;
 
 import io.agroal.api.AgroalDataSource;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.transaction.Synchronization;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
@@ -9,6 +10,9 @@ import org.springframework.transaction.UnexpectedRollbackException;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests {@link ClosedFactoryGuard} with the JTA transactions of Narayana.
@@ -26,6 +30,27 @@ class ClosedFactoryWithJtaTests extends AbstractClosedFactoryTests {
 	@Override
 	AbstractPlatformTransactionManager createManager(EntityManagerFactory factory) {
 		return Narayana.manager();
+	}
+
+	@Test
+	void factoryThatAnEarlierSynchronizationOfJtaClosesIsNoticed() {
+		Synchronization closing = mock();
+		willAnswer((call) -> {
+			this.factory.close();
+			return null;
+		}).given(closing).beforeCompletion();
+		assertRolledBack(() -> this.till.locked(1, () -> {
+			assertThatNoException().isThrownBy(
+					() -> Narayana.manager().getTransactionManager().getTransaction().registerSynchronization(closing));
+			pay(NOTHING);
+		}));
+	}
+
+	@Test
+	void viewThatHasNotJoinedTheTransactionMayHaveAClosedFactory() {
+		EntityManagerFactory other = createFactory();
+		inView(other, () -> this.till.locked(1, () -> pay(other::close)));
+		assertStored(AMOUNT);
 	}
 
 	@Test

@@ -12,6 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.boot.test.context.FilteredClassLoader;
+
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 
@@ -25,6 +27,12 @@ class HibernateLinkageTests {
 	@Test
 	void acceptsTheVersionOnTheClassPath() {
 		assertThatNoException().isThrownBy(() -> HibernateLinkage.check(getClass().getClassLoader()));
+	}
+
+	@Test
+	void needsNoJtaInAnApplicationThatDoesNotUseHibernate() {
+		assertThatNoException()
+			.isThrownBy(() -> HibernateLinkage.check(new FilteredClassLoader("jakarta.transaction")));
 	}
 
 	@ParameterizedTest

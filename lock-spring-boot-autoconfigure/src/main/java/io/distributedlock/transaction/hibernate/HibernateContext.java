@@ -14,12 +14,9 @@ import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
-import org.hibernate.engine.transaction.jta.platform.spi.JtaPlatform;
 import org.hibernate.resource.jdbc.spi.LogicalConnectionImplementor;
 import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.jspecify.annotations.Nullable;
-
-import org.springframework.orm.jpa.EntityManagerProxy;
 
 /**
  * Wraps a Hibernate session, so that other packages can use it without depending on
@@ -49,28 +46,6 @@ public final class HibernateContext {
 	public static @Nullable HibernateContext of(@Nullable EntityManager entityManager) {
 		return (entityManager != null && entityManager.getDelegate() instanceof SessionImplementor session)
 				? new HibernateContext(session) : null;
-	}
-
-	/**
-	 * Return the context of an entity manager that may be closed, and then refuses to be
-	 * unwrapped.
-	 * @param entityManager an entity manager, or null
-	 * @return its context, or null if it is null, has another provider, or is a mock
-	 * without a factory or transactions
-	 */
-	public static @Nullable HibernateContext ofOpenOrClosed(@Nullable EntityManager entityManager) {
-		EntityManager target = (entityManager instanceof EntityManagerProxy proxy) ? proxy.getTargetEntityManager()
-				: entityManager;
-		return (target instanceof SessionImplementor session && session.getFactory() != null
-				&& session.getTransactionCoordinator() != null) ? new HibernateContext(session) : null;
-	}
-
-	/**
-	 * Return whether the factory of the context is closed.
-	 * @return whether a commit would skip the flush
-	 */
-	public boolean hasClosedFactory() {
-		return this.session.getFactory().isClosed();
 	}
 
 	/**
@@ -148,19 +123,6 @@ public final class HibernateContext {
 	public void afterFlushOfCommit(Runnable action) {
 		TransactionCoordinator coordinator = this.session.getTransactionCoordinator();
 		coordinator.addObserver(new LastStepOfCommit(coordinator, action));
-	}
-
-	/**
-	 * Run an action in the coming commit of JTA. It follows the flush if JTA calls its
-	 * synchronizations in the order of their registration.
-	 * @param action the action. If it throws an exception, the transaction is rolled back
-	 */
-	public void afterFlushOfJtaCommit(Runnable action) {
-		JtaPlatform jta = this.session.getFactory().getServiceRegistry().requireService(JtaPlatform.class);
-		// A transaction that is marked for rollback accepts no synchronization
-		if (jta.canRegisterSynchronization()) {
-			jta.registerSynchronization(new LastStepOfJtaCommit(action));
-		}
 	}
 
 	/**

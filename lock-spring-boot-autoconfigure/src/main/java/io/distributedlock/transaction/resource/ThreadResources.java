@@ -1,10 +1,8 @@
 package io.distributedlock.transaction.resource;
 
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 import javax.sql.DataSource;
 
@@ -92,9 +90,21 @@ public final class ThreadResources {
 		 * @return the entity managers by their factories
 		 */
 		public static Map<Object, EntityManager> entityManagers() {
+			return byFactory(EntityManager::isOpen);
+		}
+
+		/**
+		 * Return the entity managers of the thread, even those that are closed.
+		 * @return the entity managers by their factories
+		 */
+		public static Map<Object, EntityManager> allOpenOrClosed() {
+			return byFactory((entityManager) -> true);
+		}
+
+		private static Map<Object, EntityManager> byFactory(Predicate<EntityManager> wanted) {
 			Map<Object, EntityManager> entityManagers = new LinkedHashMap<>();
 			all().forEach((factory, resource) -> {
-				EntityManager entityManager = entityManagerIn(resource);
+				EntityManager entityManager = in(resource, wanted);
 				if (entityManager != null) {
 					entityManagers.put(factory, entityManager);
 				}
@@ -119,14 +129,6 @@ public final class ThreadResources {
 		 */
 		public static @Nullable EntityManager entityManagerIn(@Nullable Object resource) {
 			return in(resource, EntityManager::isOpen);
-		}
-
-		/**
-		 * Return the entity managers of the thread, even those that are closed.
-		 * @return the entity managers
-		 */
-		public static List<EntityManager> allOpenOrClosed() {
-			return all().values().stream().flatMap((resource) -> Stream.ofNullable(openOrClosedIn(resource))).toList();
 		}
 
 		/**
