@@ -54,6 +54,7 @@ class LogMessagesTests {
 			Map.entry("LockedMethodRegistry", List.of("Invalid %s on %s")),
 			Map.entry("ListenerNotifier", List.of(" has failed, which has no effect on locks")),
 			Map.entry("LockStartLog", List.of()),
+			Map.entry("ClosedFactoryGuard", List.of("Hibernate's factory is closed, so")),
 			Map.entry("Node", List.of("%s may remove locks when its memory is full")),
 			Map.entry("Warnings", List.of()));
 
