@@ -12,6 +12,7 @@ import org.hibernate.engine.spi.SessionImplementor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.AdditionalAnswers;
 import org.mockito.Answers;
 
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -24,7 +25,6 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
-import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
 import static org.mockito.BDDMockito.willAnswer;
@@ -90,8 +90,10 @@ class ClosedFactoryWithJpaTests extends AbstractClosedFactoryTests {
 	@ParameterizedTest
 	@ValueSource(booleans = { true, false })
 	void wrapperThatHidesTheSessionIsRolledBack(boolean closesJustBeforeTheFlush) {
-		EntityManagerFactory wrapper = mock(EntityManagerFactory.class, delegatesTo(this.factory));
-		willAnswer((call) -> mock(EntityManager.class, delegatesTo(this.factory.createEntityManager()))).given(wrapper)
+		EntityManagerFactory wrapper = mock(EntityManagerFactory.class, AdditionalAnswers.delegatesTo(this.factory));
+		willAnswer(
+				(call) -> mock(EntityManager.class, AdditionalAnswers.delegatesTo(this.factory.createEntityManager())))
+			.given(wrapper)
 			.createEntityManager();
 		this.entities = SharedEntityManagerCreator.createSharedEntityManager(wrapper);
 		JpaTransactionManager other = new JpaTransactionManager(wrapper);
