@@ -14,6 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.mockito.AdditionalAnswers;
 import org.mockito.Answers;
+import org.mockito.MockMakers;
 
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
@@ -30,6 +31,7 @@ import static org.mockito.BDDMockito.then;
 import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.BDDMockito.willThrow;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.withSettings;
 
 /**
  * Tests {@link ClosedFactoryGuard} with a {@link JpaTransactionManager}, and with the
@@ -124,7 +126,8 @@ class ClosedFactoryWithJpaTests extends AbstractClosedFactoryTests {
 	@ValueSource(classes = { EntityManager.class, Session.class, SessionImplementor.class })
 	void mocksCommit(Class<? extends EntityManager> type) {
 		EntityManagerFactory other = mock();
-		EntityManager entityManager = mock(type);
+		// The default mock maker fails on the annotations of Hibernate 6.6
+		EntityManager entityManager = mock(type, withSettings().mockMaker(MockMakers.PROXY));
 		given(other.createEntityManager()).willReturn(entityManager);
 		given(entityManager.getTransaction()).willReturn(mock(Transaction.class));
 		try (LockLease lease = this.locks.acquire(LockSpec.of("bill"))) {
