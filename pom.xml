@@ -73,6 +73,7 @@
 		<japicmp-maven-plugin.version>0.27.0</japicmp-maven-plugin.version>
 		<!-- The version of Kotlin that Spring Boot manages -->
 		<kotlin-maven-plugin.version>2.3.21</kotlin-maven-plugin.version>
+		<ktlint-maven-plugin.version>3.7.1</ktlint-maven-plugin.version>
 		<maven-checkstyle-plugin.version>3.6.0</maven-checkstyle-plugin.version>
 		<maven-clean-plugin.version>3.5.0</maven-clean-plugin.version>
 		<maven-compiler-plugin.version>3.15.0</maven-compiler-plugin.version>
@@ -385,6 +386,26 @@
 						</args>
 					</configuration>
 					<executions>
+						<execution>
+							<!-- No Java code needs these classes, so they come after the phase up to which "spring-boot:run" builds -->
+							<id>compile</id>
+							<phase>process-test-classes</phase>
+							<goals>
+								<goal>compile</goal>
+							</goals>
+							<configuration>
+								<!-- Kotlin 1.9, which Spring Boot 3.5 has, can use classes up to this version -->
+								<languageVersion>2.0</languageVersion>
+								<apiVersion>2.0</apiVersion>
+								<args combine.children="append">
+									<arg>-Xexplicit-api=strict</arg>
+									<arg>-Xsuppress-version-warnings</arg>
+								</args>
+								<sourceDirs>
+									<sourceDir>src/main/kotlin</sourceDir>
+								</sourceDirs>
+							</configuration>
+						</execution>
 						<execution>
 							<id>test-compile</id>
 							<phase>process-test-classes</phase>

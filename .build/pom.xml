@@ -43,6 +43,40 @@
 					</execution>
 				</executions>
 			</plugin>
+			<plugin>
+				<groupId>com.github.gantsign.maven</groupId>
+				<artifactId>ktlint-maven-plugin</artifactId>
+				<version>${ktlint-maven-plugin.version}</version>
+				<executions>
+					<execution>
+						<id>check-format</id>
+						<phase>process-test-classes</phase>
+						<goals>
+							<goal>check</goal>
+						</goals>
+						<configuration>
+							<!-- The plugin looks outside its own module only for scripts -->
+							<scriptRoots>
+								<scriptRoot>${maven.multiModuleProjectDirectory}</scriptRoot>
+							</scriptRoots>
+							<scriptsIncludes>
+								<include>**/src/*/kotlin/**/*.kt</include>
+							</scriptsIncludes>
+							<scriptsExcludes>
+								<exclude>**/target/**</exclude>
+								<!-- These tests are older than the check -->
+								<exclude>**/CoroutineExecutionTests.kt</exclude>
+								<exclude>**/KotlinMethodsTests.kt</exclude>
+								<exclude>**/KotlinSelfCallsTests.kt</exclude>
+								<exclude>**/RetryLibrariesTests.kt</exclude>
+								<exclude>**/SuspendingJobTests.kt</exclude>
+								<exclude>**/SuspendingOnceTests.kt</exclude>
+								<exclude>**/ValueClassKeysTests.kt</exclude>
+							</scriptsExcludes>
+						</configuration>
+					</execution>
+				</executions>
+			</plugin>
 		</plugins>
 	</build>
 

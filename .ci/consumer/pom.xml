@@ -40,6 +40,29 @@
 			</dependencies>
 		</profile>
 		<profile>
+			<!-- With the versions of Kotlin and its coroutines that Spring Boot manages -->
+			<id>kotlin</id>
+			<dependencies>
+				<dependency>
+					<groupId>org.jetbrains.kotlinx</groupId>
+					<artifactId>kotlinx-coroutines-core-jvm</artifactId>
+				</dependency>
+			</dependencies>
+			<build>
+				<plugins>
+					<plugin>
+						<groupId>org.jetbrains.kotlin</groupId>
+						<artifactId>kotlin-maven-plugin</artifactId>
+						<configuration>
+							<sourceDirs>
+								<sourceDir>src/main/kotlin</sourceDir>
+							</sourceDirs>
+						</configuration>
+					</plugin>
+				</plugins>
+			</build>
+		</profile>
+		<profile>
 			<id>redisson-first</id>
 			<dependencies>
 				<dependency>

@@ -7,6 +7,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,12 @@ public interface LockOperations {
 
 	/**
 	 * Acquire a lock, waiting at most the wait time of the specification.
+	 * <p>
+	 * <b>In a Kotlin coroutine, use {@code executeAndAwait}</b> from the package
+	 * {@code io.distributedlock.kotlin}. This lease belongs to the thread, so while the
+	 * coroutine is suspended, another one on that thread can enter the lock.
+	 * {@code acquireAsync(spec).await()} is not safe either: a cancellation just after
+	 * the grant drops the lease, and the lock stays taken.
 	 * @param spec the lock and its settings
 	 * @return the lease, to be closed by the caller
 	 * @throws LockNotAcquiredException if another caller held the lock until the wait
@@ -85,6 +92,12 @@ public interface LockOperations {
 	 * {@code acquireAsync(spec).thenCompose(work).orTimeout(...)}, skips the stage that
 	 * would release the lease, so the lock stays taken. Prefer {@link #executeAsync},
 	 * which does not depend on your stages for the release.
+	 * <p>
+	 * <b>In a Kotlin coroutine, use {@code executeAndAwait}</b> from the package
+	 * {@code io.distributedlock.kotlin}. If the coroutine is cancelled just after the
+	 * grant, {@code await()} drops the lease, which is then renewed until the application
+	 * stops. {@link #acquire} is not safe either: while the coroutine is suspended,
+	 * another one on its thread can enter the lock.
 	 * @param spec the lock and its settings
 	 * @return the future lease, to be released by the caller. It fails with the
 	 * exceptions of {@link #acquire(LockSpec)}
@@ -302,6 +315,20 @@ public interface LockOperations {
 			section.setResult(result);
 			return result;
 		}
+	}
+
+	/**
+	 * Run an action that has no result under a lock. This calls
+	 * {@link #execute(LockSpec, LockedAction)}, and has its guarantees and exceptions.
+	 * @param spec the lock and its settings
+	 * @param action the work under the lock
+	 * @since 0.1.0
+	 */
+	default void executeWithoutResult(LockSpec spec, Consumer<LockLease> action) {
+		this.<@Nullable Void, RuntimeException>execute(spec, (lease) -> {
+			action.accept(lease);
+			return null;
+		});
 	}
 
 	/**

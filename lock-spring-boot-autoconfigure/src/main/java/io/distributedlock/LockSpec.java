@@ -118,10 +118,11 @@ public final class LockSpec {
 	 * number. Different parts make different keys, the same ones as
 	 * {@code #tenant + ':' + #number} in an annotation
 	 * @return a specification with the default settings
-	 * @throws InvalidLockKeyException if the name has other characters, a part of the key
-	 * is null, or the key is blank or too long
+	 * @throws InvalidLockKeyException if the name is null or has other characters, a part
+	 * of the key is null, or the key is blank or too long
 	 */
-	public static LockSpec of(String name, @Nullable String... key) {
+	public static LockSpec of(@Nullable String name, @Nullable String... key) {
+		// Kotlin finds of("name") ambiguous unless all overloads accept a null name
 		return of(name, (@Nullable Object[]) key);
 	}
 
@@ -131,17 +132,19 @@ public final class LockSpec {
 	 * @param name the name: letters, digits, {@code .}, {@code _} and {@code -}
 	 * @param key the key, or its parts
 	 * @return a specification with the default settings
-	 * @throws InvalidLockKeyException if the name has other characters, the key is blank
-	 * or too long, or a part is null, a collection, or has no stable {@code toString()}
+	 * @throws InvalidLockKeyException if the name is null or has other characters, the
+	 * key is blank or too long, or a part is null, a collection, or has no stable
+	 * {@code toString()}
 	 * @since 0.1.0
 	 */
-	public static LockSpec of(String name, @Nullable Object... key) {
+	public static LockSpec of(@Nullable String name, @Nullable Object... key) {
 		if (key.length == 0) {
 			return of(name);
 		}
-		SpecOptions options = SpecOptions.named(checkName(KeySyntax.checkKey(name)));
-		LockSpec spec = new LockSpec(options.prefix + KeySyntax.checkKey(KeyParts.join(name, key)), options);
-		@Nullable Object[] contents = KeyParts.unboxAll(name, key);
+		String checkedName = checkName(KeySyntax.checkKey(name));
+		SpecOptions options = SpecOptions.named(checkedName);
+		LockSpec spec = new LockSpec(options.prefix + KeySyntax.checkKey(KeyParts.join(checkedName, key)), options);
+		@Nullable Object[] contents = KeyParts.unboxAll(checkedName, key);
 		if (contents == key) {
 			return spec;
 		}

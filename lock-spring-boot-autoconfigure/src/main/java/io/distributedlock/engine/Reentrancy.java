@@ -24,6 +24,8 @@ final class Reentrancy {
 
 	private final LockClock clock;
 
+	private final CoroutineReentry coroutineReentry = new CoroutineReentry();
+
 	Reentrancy(ThreadLeases threadLeases, LeaseOperations leases, LockClock clock) {
 		this.threadLeases = threadLeases;
 		this.leases = leases;
@@ -52,6 +54,9 @@ final class Reentrancy {
 		}
 		if ((!inUse && isOccupied(lease)) || !lease.enter()) {
 			return null;
+		}
+		if (inUse) {
+			this.coroutineReentry.check(lease);
 		}
 		Duration minHold = spec.minHold();
 		if (!inUse && minHold != null) {

@@ -75,6 +75,15 @@ public final class ReactiveTransactionScopes implements SubscriptionScope.Finder
 		}
 	}
 
+	/**
+	 * Return whether a subscriber has an open transaction.
+	 * @param context the context of the subscriber
+	 * @return whether it has one
+	 */
+	public static boolean hasOpenTransaction(ContextView context) {
+		return openTransaction(context) != null;
+	}
+
 	private static @Nullable TransactionContext openTransaction(ContextView context) {
 		if (context.isEmpty()) {
 			return null;

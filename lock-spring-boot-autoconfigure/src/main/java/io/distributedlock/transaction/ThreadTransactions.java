@@ -97,6 +97,15 @@ public final class ThreadTransactions
 		this.fences = new LazyFenceRegistry(fenceSettings, beans);
 	}
 
+	/**
+	 * Return whether the current thread has a transaction that is neither committed nor
+	 * rolled back.
+	 * @return whether it has one
+	 */
+	public static boolean hasOpenTransaction() {
+		return TransactionLocks.awaitsCommit();
+	}
+
 	LazyFenceRegistry fences() {
 		return this.fences;
 	}

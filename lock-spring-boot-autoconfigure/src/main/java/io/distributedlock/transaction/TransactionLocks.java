@@ -123,6 +123,15 @@ final class TransactionLocks implements TransactionSynchronization {
 	}
 
 	/**
+	 * Return whether a commit or rollback is still to come for the work of this thread.
+	 * Unlike {@link #isOpen()}, this is false in {@code afterCommit}.
+	 */
+	static boolean awaitsCommit() {
+		TransactionLocks completed = completed();
+		return (completed != null) ? completed.ofOpenTransactionAround() != null : isOpen();
+	}
+
+	/**
 	 * Return whether the resources of the thread belong to a transaction in any state,
 	 * and not just to its request.
 	 */

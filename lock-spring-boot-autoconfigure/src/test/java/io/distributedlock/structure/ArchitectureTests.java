@@ -75,6 +75,8 @@ class ArchitectureTests {
 
 	private static final String INTERNAL = API + ".internal..";
 
+	private static final String KOTLIN = API + ".kotlin..";
+
 	private static final String MEMORY = API + ".memory..";
 
 	private static final String REDIS = API + ".redis..";
@@ -171,12 +173,28 @@ class ArchitectureTests {
 		.resideInAnyPackage(ENGINE, REDIS, MEMORY);
 
 	@ArchTest
-	static final ArchRule onlyItsOwnPackageAndAutoConfigurationKnowTransactions = noClasses().that()
-		.resideOutsideOfPackages(TRANSACTION, AUTOCONFIGURE)
+	static final ArchRule onlyItsOwnPackageKotlinAndAutoConfigurationKnowTransactions = noClasses().that()
+		.resideOutsideOfPackages(TRANSACTION, KOTLIN, AUTOCONFIGURE)
 		.should()
 		.dependOnClassesThat()
 		.resideInAnyPackage(TRANSACTION, "org.springframework.transaction..")
 		.because("transaction support is optional");
+
+	@ArchTest
+	static final ArchRule onlyItsExtensionsKnowKotlin = noClasses().that()
+		.resideOutsideOfPackage(KOTLIN)
+		.should()
+		.dependOnClassesThat()
+		.resideInAnyPackage(KOTLIN, "kotlin..", "kotlinx..")
+		.because("Kotlin is optional");
+
+	@ArchTest
+	static final ArchRule blockingExtensionsKnowNoCoroutines = noClasses().that()
+		.haveSimpleName("LockOperationsExtensionsKt")
+		.should()
+		.dependOnClassesThat()
+		.resideInAPackage("kotlinx..")
+		.because("coroutines are optional in Kotlin, too");
 
 	@ArchTest
 	static final ArchRule onlyItsRecordAsksSpringAboutTheTransaction = noClasses().that()
@@ -317,7 +335,9 @@ class ArchitectureTests {
 		.haveNameMatching(".*(Utils?|Manager|Impl|Helper)");
 
 	@ArchTest
-	static final ArchRule packagesAreNullMarked = classes().should(resideInANullMarkedPackage());
+	static final ArchRule packagesAreNullMarked = classes().that()
+		.resideOutsideOfPackage(KOTLIN)
+		.should(resideInANullMarkedPackage());
 
 	@ArchTest
 	static void everyReachIntoOtherLibrariesIsListed(JavaClasses classes) throws IOException {

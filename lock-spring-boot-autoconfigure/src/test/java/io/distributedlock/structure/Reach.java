@@ -27,8 +27,11 @@ record Reach(String kind, List<String> places, List<String> tests, String conseq
 
 	private static final Pattern CODE = Pattern.compile("`([\\w.]+)`");
 
-	private static final Pattern INTERNAL_PACKAGE = Pattern
-		.compile("(?!io\\.distributedlock|java\\.|jakarta\\.)(.*\\.)?(internal|spi|impl|sun|spel\\.ast)(\\..*)?");
+	/**
+	 * Kotlin's internal packages do not count, because its compiler generates their use.
+	 */
+	private static final Pattern INTERNAL_PACKAGE = Pattern.compile(
+			"(?!io\\.distributedlock|java\\.|jakarta\\.|kotlin\\.)(.*\\.)?(internal|spi|impl|sun|spel\\.ast)(\\..*)?");
 
 	/**
 	 * The kinds of reaches, and how to recognize a class that has one.

@@ -340,7 +340,7 @@ class ReactiveTransactionScopesTests {
 	 */
 	static class RecordingTransactions extends AbstractReactiveTransactionManager {
 
-		private Mono<List<String>> beforeCommit = Mono.empty();
+		Mono<List<String>> beforeCommit = Mono.empty();
 
 		private final List<String> heldAtCommit = new ArrayList<>();
 

@@ -139,7 +139,7 @@ class ValueClassKeysTests {
 		assertThat(log.warnings()).isEmpty()
 	}
 
-	/** The example in `docs/lock-operations.md`. */
+	/** Programs from before `withLock` name the type of the exception. */
 	@Test
 	fun lockOperationsRunALambda() {
 		val locks = here

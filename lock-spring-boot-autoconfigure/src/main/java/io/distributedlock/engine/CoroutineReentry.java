@@ -1,0 +1,46 @@
+package io.distributedlock.engine;
+
+import java.util.concurrent.atomic.AtomicBoolean;
+
+import io.distributedlock.LockException;
+import io.distributedlock.LockedSection.Origin;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+import org.springframework.core.KotlinDetector;
+
+/**
+ * Warns once if a Kotlin coroutine re-enters a lease that a caller releases on its own.
+ * That caller may be another coroutine, which has suspended and left its thread to this
+ * one. It may also be the same coroutine, so the re-entry is allowed.
+ */
+final class CoroutineReentry {
+
+	private static final Log logger = LogFactory.getLog(CoroutineReentry.class);
+
+	private final AtomicBoolean warned = new AtomicBoolean();
+
+	/**
+	 * Check a lease that the current thread has just re-entered while it was in use.
+	 */
+	void check(HeldLease lease) {
+		// An annotated method and the action of execute cannot suspend while their lock
+		// belongs to a thread. The stack is read last, because that is slow
+		if (lease.origin() != Origin.SCOPED && KotlinDetector.isKotlinPresent() && !this.warned.get() && isInCoroutine()
+				&& this.warned.compareAndSet(false, true)) {
+			logger.warn(("A coroutine has re-entered lock '%s', which belongs to its thread '%s'. If the code that "
+					+ "acquired the lock is suspended, two coroutines now run under it at the same time. Use "
+					+ "executeAndAwait instead of acquire in a coroutine, or withLock if the code never suspends. "
+					+ "This is reported once.")
+				.formatted(LockException.printable(lease.key()),
+						LockException.printable(Thread.currentThread().getName())));
+		}
+	}
+
+	private static boolean isInCoroutine() {
+		return StackWalker.getInstance()
+			.walk((frames) -> frames.map(StackWalker.StackFrame::getClassName)
+				.anyMatch((name) -> name.startsWith("kotlin.coroutines.") || name.startsWith("kotlinx.coroutines.")));
+	}
+
+}
