@@ -19,6 +19,7 @@ import jakarta.persistence.ManyToOne;
 import jakarta.persistence.MappedSuperclass;
 import jakarta.persistence.OneToOne;
 import jakarta.persistence.SecondaryTable;
+import org.hibernate.annotations.DiscriminatorFormula;
 import org.hibernate.annotations.NotFound;
 import org.hibernate.annotations.NotFoundAction;
 
@@ -197,6 +198,69 @@ final class Loans {
 		}
 
 		Seal(long id) {
+			this.id = id;
+		}
+
+	}
+
+	/**
+	 * Reaches a mint through an inverse reference to its own subclass. A discriminator
+	 * column would get a check constraint, which fails in H2 once a test has broken the
+	 * connection that created it.
+	 */
+	@Entity(name = "Charge")
+	@DiscriminatorFormula("case when corrected_id is null then 'Charge' else 'Refund' end")
+	static class Charge extends Numbered {
+
+		@OneToOne(mappedBy = "corrected")
+		Refund refund;
+
+	}
+
+	@Entity(name = "Refund")
+	static class Refund extends Charge {
+
+		@OneToOne
+		Charge corrected;
+
+		@ManyToOne
+		Mint mint;
+
+		private Refund() {
+		}
+
+		Refund(long id) {
+			this.id = id;
+		}
+
+	}
+
+	/**
+	 * Has an inverse reference to its own subclass, which leads to no further class
+	 * without a proxy.
+	 */
+	@Entity(name = "Tenancy")
+	@DiscriminatorFormula("case when head_id is null then 'Tenancy' else 'Sublease' end")
+	static class Tenancy extends Numbered {
+
+		@ManyToOne
+		Loan loan;
+
+		@OneToOne(mappedBy = "head")
+		Sublease sublease;
+
+	}
+
+	@Entity(name = "Sublease")
+	static class Sublease extends Tenancy {
+
+		@OneToOne
+		Tenancy head;
+
+		private Sublease() {
+		}
+
+		Sublease(long id) {
 			this.id = id;
 		}
 

@@ -8,9 +8,9 @@ import io.distributedlock.transaction.Loans.Counted;
 import io.distributedlock.transaction.Loans.Numbered;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -38,7 +38,9 @@ class UnusualMappingsTests extends AbstractJpaTests {
 				merge into Cheque (id, uses, coin_id) values (1, 0, 1);
 				merge into Coinage (mint_id, batch, uses) values (1, 2, 0);
 				merge into Deed (id, uses, loan_id) values (1, 0, 1), (2, 0, 1);
-				merge into Seal (id, uses, deed_id) values (1, 0, 1)""");
+				merge into Seal (id, uses, deed_id) values (1, 0, 1);
+				merge into Charge (id, uses, corrected_id, mint_id) values (1, 0, null, null), (2, 0, 1, 1);
+				merge into Tenancy (id, uses, loan_id, head_id) values (1, 0, 1, null), (2, 0, 1, 1)""");
 	}
 
 	/**
@@ -48,7 +50,8 @@ class UnusualMappingsTests extends AbstractJpaTests {
 		return List.of("Borrower where id = 1", "Borrower where id = 2", "Loan where id = 1", "Repayment where id = 1",
 				"Repayment where id = 2", "Pledge where page = 1", "Pledge where page = 2", "Lender where id = 1",
 				"Lender where id = 2", "Purse where id = 1", "Coin where id = 1", "Cheque where id = 1",
-				"Coinage where batch = 2", "Deed where id = 1", "Deed where id = 2");
+				"Coinage where batch = 2", "Deed where id = 1", "Deed where id = 2", "Charge where id = 1",
+				"Charge where id = 2", "Tenancy where id = 1");
 	}
 
 	@ParameterizedTest
@@ -95,11 +98,12 @@ class UnusualMappingsTests extends AbstractJpaTests {
 	/**
 	 * MariaDB and MySQL would lock the rows of each joined table.
 	 */
-	@Test
-	void guardJoinsNoTableBecauseOfAnInverseReferenceToAPrivateConstructor() {
+	@ParameterizedTest
+	@ValueSource(strings = { "Deed", "Tenancy" })
+	void guardJoinsNoTableBecauseOfAnInverseReferenceToAPrivateConstructor(String table) {
 		List<String> statements = new ArrayList<>();
 		inTransaction(() -> {
-			Counted early = query("Deed where id = 1");
+			Counted early = query(table + " where id = 1");
 			beforeEachStatement((sql) -> {
 				statements.add(sql);
 				return sql;
@@ -108,7 +112,8 @@ class UnusualMappingsTests extends AbstractJpaTests {
 		});
 		assertThat(statements).filteredOn((sql) -> sql.endsWith(" for update"))
 			.isNotEmpty()
-			.allMatch((sql) -> sql.contains(" from Deed ") && !sql.contains(" join ") && !sql.startsWith("select 1 "));
+			.allMatch((sql) -> sql.contains(" from " + table + " ") && !sql.contains(" join ")
+					&& !sql.startsWith("select 1 "));
 	}
 
 	private static void useAsAnotherHolder(String row) {
