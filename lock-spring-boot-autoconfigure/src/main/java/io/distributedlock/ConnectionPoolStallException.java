@@ -30,7 +30,8 @@ public class ConnectionPoolStallException extends LockNotAcquiredException {
 		super(("Lock '%s' was not acquired: this caller gave way, as a holder needs a connection of pool '%s', "
 				+ "which is used up by callers that wait for locks. Take the lock before the transaction begins, "
 				+ "on the outermost method that has @Transactional, "
-				+ "or make the pool larger than the number of concurrent callers.")
+				+ "or make the pool larger than the number of concurrent callers. "
+				+ "Under open-in-view, a request also keeps its connection between its transactions.")
 			.formatted(key, pool), key, waited, holder, null, heldKeys);
 		this.pool = pool;
 	}

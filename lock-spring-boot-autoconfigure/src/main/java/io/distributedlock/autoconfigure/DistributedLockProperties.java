@@ -482,13 +482,21 @@ public class DistributedLockProperties {
 		/**
 		 * Whether to prevent or end stalls in which the waiters of a lock have all
 		 * connections of a HikariCP pool. To end a stall, the guard may take back the
-		 * idle connection of a request under open-in-view. Without this guard, such a
-		 * request returns its connection before each further lock, if it got it in or
-		 * after its first lock, "reload-entities" is true, and the data source does not
-		 * route. In both cases, its next connection may have another request's schema,
-		 * role or variables.
+		 * idle connection of a request, unless "return-idle-connections" is false.
 		 */
 		private boolean poolGuard = true;
+
+		/**
+		 * Whether a request under open-in-view may have its idle connection taken back,
+		 * so that requests that wait for locks cannot use up the pool. Its next
+		 * connection may have another request's schema, role or variables. This happens
+		 * when a pool that the pool guard watches stalls. With any other pool, it happens
+		 * before each further lock, if the request got its connection in or after its
+		 * first lock, "reload-entities" is true, and the data source does not route. If
+		 * false, a stall ends with a ConnectionPoolStallException, or with the wait time
+		 * if the pool is not watched.
+		 */
+		private boolean returnIdleConnections = true;
 
 		/**
 		 * Whether a JPA entity from before a lock is reloaded when the locked call names
@@ -552,6 +560,14 @@ public class DistributedLockProperties {
 
 		public void setPoolGuard(boolean poolGuard) {
 			this.poolGuard = poolGuard;
+		}
+
+		public boolean isReturnIdleConnections() {
+			return this.returnIdleConnections;
+		}
+
+		public void setReturnIdleConnections(boolean returnIdleConnections) {
+			this.returnIdleConnections = returnIdleConnections;
 		}
 
 		public boolean isReloadEntities() {

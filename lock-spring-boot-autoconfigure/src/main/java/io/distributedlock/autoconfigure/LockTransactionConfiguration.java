@@ -58,7 +58,7 @@ class LockTransactionConfiguration extends EarlyConfiguration {
 		return new ThreadTransactions(require(OwnTransactions.class),
 				new StaleReadSettings(properties.isReloadEntities(), properties.isLostUpdateGuard(),
 						properties.getStaleReads() == StaleReads.FAIL, ownPersistenceContext),
-				fenceSettings(environment()), beans());
+				fenceSettings(environment()), properties.isReturnIdleConnections(), beans());
 	}
 
 	private static FenceSettings fenceSettings(Environment environment) {

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * @param pool the pool
  * @param count how many connections it has, including those of suspended transactions
  * @param giveBack returns its only connection when the same thread runs it; null unless
- * that is idle
+ * that is idle and may be taken back
  * @since 0.1.0
  * @hidden
  */

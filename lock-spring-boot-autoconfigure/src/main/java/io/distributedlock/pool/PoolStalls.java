@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * <li>So that the others get their turn, the pool {@link ConnectionPool#keepSpare keeps a
  * connection} for them.
  * <li>If it stalls anyway, the next {@link #look} makes a waiter return its idle
- * connection, or else give way.
+ * connection if the application allows that, or else give way.
  * </ol>
  *
  * @since 0.1.0
@@ -259,14 +259,6 @@ public final class PoolStalls implements WaitWatcher {
 		}
 		catch (RuntimeException ex) {
 			fail(victim, ex);
-			return;
-		}
-		if (this.warnings.isFirst("returned connection")) {
-			logger.warn("The pool guard has taken back the idle connection of a waiting request, to end a stall of "
-					+ "the pool. The request goes on with a connection that others may have used. This matters only if "
-					+ "requests keep state in the database session, as open-in-view allows. A request that sets its "
-					+ "schema, role or variables only once can then read and write another tenant's data. Set them "
-					+ "whenever a connection is taken, in a DataSource around the pool. See docs/deadlocks.md.");
 		}
 	}
 

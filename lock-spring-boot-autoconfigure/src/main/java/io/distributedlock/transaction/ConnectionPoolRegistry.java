@@ -45,6 +45,12 @@ final class ConnectionPoolRegistry {
 	 */
 	private final Map<Object, HikariConnections> bySource = new ConcurrentHashMap<>();
 
+	private final IdleConnections idleConnections;
+
+	ConnectionPoolRegistry(IdleConnections idleConnections) {
+		this.idleConnections = idleConnections;
+	}
+
 	/**
 	 * Watch the pool of an initialized transaction manager.
 	 * @return the listener for that manager, or null if its pool is unknown
@@ -104,7 +110,7 @@ final class ConnectionPoolRegistry {
 			if (!holders.isEmpty() && (held == null || pool.isExhausted())) {
 				held = new HeldConnection(pool, holders.size(),
 						(ThreadResources.HIBERNATE_PRESENT && !transactional && holders.size() == 1)
-								? Jpa.giveBack(holders.get(0)) : null);
+								? Jpa.giveBack(holders.get(0), this.idleConnections) : null);
 			}
 		}
 		return held;
@@ -177,9 +183,9 @@ final class ConnectionPoolRegistry {
 					? factory.getDataSource() : null;
 		}
 
-		static @Nullable Runnable giveBack(Object resource) {
+		static @Nullable Runnable giveBack(Object resource, IdleConnections idleConnections) {
 			HibernateContext context = HibernateContext.of(ThreadResources.Jpa.entityManagerIn(resource));
-			return (context != null && context.isIdle()) ? context::returnConnection : null;
+			return (context != null) ? idleConnections.returnInStall(context) : null;
 		}
 
 	}

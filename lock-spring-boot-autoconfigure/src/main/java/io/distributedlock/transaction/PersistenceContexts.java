@@ -45,9 +45,13 @@ final class PersistenceContexts {
 
 	private final EntityArguments arguments;
 
-	PersistenceContexts(StaleReadSettings settings, StaleReadReports reports, BeanFactory beans) {
+	private final IdleConnections idleConnections;
+
+	PersistenceContexts(StaleReadSettings settings, StaleReadReports reports, IdleConnections idleConnections,
+			BeanFactory beans) {
 		this.settings = settings;
 		this.reports = reports;
+		this.idleConnections = idleConnections;
 		this.arguments = new EntityArguments(beans);
 		if (ThreadResources.HIBERNATE_PRESENT && settings.reloadEntities()) {
 			HibernateLinkage.check();
@@ -66,7 +70,7 @@ final class PersistenceContexts {
 				// A routing data source keeps its connection, because the next one may
 				// lead to another database
 				if (source == null || !(guarded.test(source) || isRouter(source))) {
-					context.returnConnectionOfEarlierLock();
+					this.idleConnections.returnBeforeFurtherLock(context);
 				}
 			});
 		}

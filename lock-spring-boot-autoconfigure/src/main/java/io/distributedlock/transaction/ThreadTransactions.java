@@ -63,7 +63,7 @@ public final class ThreadTransactions
 		.of("com.zaxxer.hikari.HikariDataSource", "org.springframework.jdbc.datasource.ConnectionHolder")
 		.allMatch((name) -> ClassUtils.isPresent(name, ThreadTransactions.class.getClassLoader()));
 
-	private final @Nullable ConnectionPoolRegistry pools = HIKARI_PRESENT ? new ConnectionPoolRegistry() : null;
+	private final @Nullable ConnectionPoolRegistry pools;
 
 	private final Warnings warnings = new Warnings();
 
@@ -80,7 +80,7 @@ public final class ThreadTransactions
 	private final LazyFenceRegistry fences;
 
 	/**
-	 * Create an instance.
+	 * Create an instance that may take back idle connections.
 	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
 	 * @param settings what to do about data that a thread has read before a lock
 	 * @param fenceSettings the settings of fenced locks
@@ -88,10 +88,27 @@ public final class ThreadTransactions
 	 */
 	public ThreadTransactions(OwnTransactions ownTransactions, StaleReadSettings settings, FenceSettings fenceSettings,
 			ListableBeanFactory beans) {
+		this(ownTransactions, settings, fenceSettings, true, beans);
+	}
+
+	/**
+	 * Create an instance.
+	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
+	 * @param settings what to do about data that a thread has read before a lock
+	 * @param fenceSettings the settings of fenced locks
+	 * @param returnIdleConnections whether a request may lose the connection that it
+	 * keeps between its transactions
+	 * @param beans has the transaction managers and entity manager factories, if any
+	 */
+	public ThreadTransactions(OwnTransactions ownTransactions, StaleReadSettings settings, FenceSettings fenceSettings,
+			boolean returnIdleConnections, ListableBeanFactory beans) {
+		IdleConnections idleConnections = new IdleConnections(returnIdleConnections);
 		StaleReadReports reports = new StaleReadReports(settings.refuse());
+		this.pools = HIKARI_PRESENT ? new ConnectionPoolRegistry(idleConnections) : null;
 		this.ownTransactions = ownTransactions;
 		this.ownPersistenceContext = settings.ownPersistenceContext();
-		this.contexts = ThreadResources.JPA_PRESENT ? new PersistenceContexts(settings, reports, beans) : null;
+		this.contexts = ThreadResources.JPA_PRESENT ? new PersistenceContexts(settings, reports, idleConnections, beans)
+				: null;
 		this.staleReads = new StaleReadCheck(reports, this.contexts);
 		this.lateWrites = new LateWrites(ownTransactions, () -> this.contexts != null && this.contexts.hasChanges());
 		this.fences = new LazyFenceRegistry(fenceSettings, beans);

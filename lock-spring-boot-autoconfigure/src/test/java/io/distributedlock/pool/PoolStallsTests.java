@@ -1,11 +1,9 @@
 package io.distributedlock.pool;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.Semaphore;
 
 import io.distributedlock.ConnectionPoolStallException;
 import io.distributedlock.LockLease;
@@ -15,17 +13,16 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.TransactionHooks;
 import io.distributedlock.memory.MemoryLockStore;
-import io.distributedlock.testsupport.OwnLog;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
 import static org.mockito.BDDMockito.given;
+import static org.mockito.BDDMockito.then;
 import static org.mockito.Mockito.mock;
 
 /**
@@ -36,9 +33,6 @@ import static org.mockito.Mockito.mock;
 class PoolStallsTests {
 
 	private static final LockSpec LOCK = LockSpec.of("stock").withWaitTime(Duration.ofMinutes(1));
-
-	@RegisterExtension
-	private final OwnLog log = new OwnLog();
 
 	@AutoClose("stop")
 	private final LockTemplate locks = new LockTemplate(new MemoryLockStore(), LockSettings.defaults());
@@ -56,9 +50,6 @@ class PoolStallsTests {
 			assertThat(returnedBy.get()).isSameAs(this.waiter);
 		}
 		assertThat(this.call.get()).isEqualTo(ReleaseOutcome.RELEASED);
-		assertThat(warningsOfReturn()).singleElement()
-			.asString()
-			.contains("open-in-view", "another tenant's", "whenever a connection is taken");
 	}
 
 	@Test
@@ -72,29 +63,14 @@ class PoolStallsTests {
 				.isInstanceOf(ConnectionPoolStallException.class)
 				.satisfies((stall) -> assertThat(stall).hasSuppressedException(failure));
 		}
-		assertThat(warningsOfReturn()).isEmpty();
 	}
 
 	@Test
 	@Tag("full")
-	void furtherReturnedConnectionsCauseNoWarning() throws Exception {
-		Semaphore returned = new Semaphore(0);
-		stallPool(returned::release);
-		for (int i = 0; i < 2; i++) {
-			try (LockLease lease = holdWhileAnotherWaits()) {
-				returned.acquire();
-			}
-			this.call.get();
-		}
-		this.locks.stop();
-		assertThat(warningsOfReturn()).hasSize(1);
-	}
-
-	@Test
-	@Tag("full")
-	void waiterThatKeepsItsConnectionCausesNoWarning() throws Exception {
+	void waiterKeepsItsConnectionWhileAnotherWillComeBack() throws Exception {
 		CountDownLatch looked = new CountDownLatch(1);
-		stallPool(mock(Runnable.class));
+		Runnable giveBack = mock();
+		stallPool(giveBack);
 		given(this.pool.isUsedUpBy(1)).will((invocation) -> {
 			looked.countDown();
 			return false;
@@ -103,11 +79,7 @@ class PoolStallsTests {
 			looked.await();
 		}
 		this.call.get();
-		assertThat(warningsOfReturn()).isEmpty();
-	}
-
-	private List<String> warningsOfReturn() {
-		return this.log.warnings().stream().filter((warning) -> warning.contains("idle connection")).toList();
+		then(giveBack).shouldHaveNoInteractions();
 	}
 
 	private LockLease stall(Runnable giveBack) {
