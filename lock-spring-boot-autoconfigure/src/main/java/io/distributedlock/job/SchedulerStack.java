@@ -104,13 +104,12 @@ final class SchedulerStack {
 			return Route.OTHER;
 		}
 		// Skip the hidden class of a lambda. The next frame is then the proxy for a
-		// method
-		// reference, and the body for any other lambda
+		// method reference, and the body for any other lambda
 		int first = this.frames.get(entry).getDeclaringClass().isHidden() ? entry - 1 : entry;
 		StackFrame called = this.frames.get(first);
 		// The route is direct if the task's first call is that of the job's proxy. A
-		// proxy
-		// that has already reached its target or another proxy belongs to other code
+		// proxy that has already reached its target or another proxy belongs to
+		// other code
 		boolean direct = isOfProxy(called) && this.frames.subList(0, first)
 			.stream()
 			.noneMatch((frame) -> isOfProxy(frame) || frame.getMethodName().equals(called.getMethodName()));

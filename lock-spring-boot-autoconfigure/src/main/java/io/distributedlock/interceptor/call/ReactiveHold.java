@@ -174,9 +174,8 @@ final class ReactiveHold {
 	}
 
 	private boolean mayEnter(LockSpec next) {
-		// No caller waits for a shared lease: readers enter at once, and enter() refuses
-		// a
-		// writer
+		// No caller waits for a shared lease: readers enter at once, and enter()
+		// refuses a writer
 		boolean shared = this.root != null && this.root.permits() == Integer.MAX_VALUE;
 		return shared || (!this.resting && (this.inner == 0 || (this.innerAreReaders && isReader(next))));
 	}
@@ -230,8 +229,8 @@ final class ReactiveHold {
 				removed = this.waiting.removeIf((each) -> each.acquisition() == acquisition);
 			}
 			if (removed) {
-				// This subscription no longer waits, so the readers behind it may enter
-				// now
+				// This subscription no longer waits, so the readers behind it
+				// may enter now
 				passOn(false);
 			}
 		});
