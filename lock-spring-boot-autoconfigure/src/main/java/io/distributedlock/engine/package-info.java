@@ -71,11 +71,16 @@
  * <li>{@code LastHolders} decides what a stop does about leases that are still in use.
  * </ul>
  * <p>
- * <b>Other features plug in</b> through four interfaces. A {@code LockListener} is told
- * of each step, for meters, traces and events. {@code TransactionHooks} and
+ * <b>Most other features plug in</b> through four interfaces. A {@code LockListener} is
+ * told of each step, for meters, traces and events. {@code TransactionHooks} and
  * {@code PendingWrites} can delay a release. A {@code WaitWatcher} is notified of the
  * callers that have to wait, and may change their order or end their wait:
  * {@code Watchers} calls it, and {@code EngineView} is all that it sees of the engine.
+ * <p>
+ * <b>Scheduled jobs do not plug in.</b> Package {@code job} takes its locks like any
+ * other caller, but it also calls hidden methods of {@code LockTemplate}, such as
+ * {@code ownerOf}, {@code isOwn} and {@code isToBeKept}, and sends requests of its own to
+ * the template's store.
  */
 @NullMarked
 package io.distributedlock.engine;
