@@ -144,6 +144,20 @@ abstract class AbstractTwoInstances extends AbstractContract {
 			.until(() -> this.counted.acquisitions() >= count);
 	}
 
+	void assertFree(List<LockSpec> specs) {
+		for (LockSpec each : specs) {
+			Awaitility.await()
+				.pollDelay(Duration.ZERO)
+				.pollInterval(Duration.ofMillis(2))
+				.atMost(Duration.ofSeconds(2))
+				.until(() -> {
+					Optional<LockLease> lease = this.there.tryAcquire(each);
+					lease.ifPresent(LockLease::close);
+					return lease.isPresent();
+				});
+		}
+	}
+
 	void assertFreeFor(Duration time) {
 		soon().during(time).atMost(time.plusSeconds(2)).until(() -> {
 			Optional<LockLease> lease = this.there.tryAcquire(this.spec);
