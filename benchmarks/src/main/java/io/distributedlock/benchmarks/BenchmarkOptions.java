@@ -22,7 +22,7 @@ final class BenchmarkOptions {
 
 	static final String USAGE = """
 			Options:
-			  --headline           6 minutes: only the annotated call with Actuator
+			  --headline           only the annotated call with Actuator
 			  --quick              less than 5 minutes: shows that all works, and orders of magnitude
 			  --full               more than an hour: also 100,000 locks held and renewed
 			  --rounds N           how often each contestant has its turn

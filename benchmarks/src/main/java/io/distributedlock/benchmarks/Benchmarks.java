@@ -47,7 +47,7 @@ public final class Benchmarks {
 
 	/**
 	 * Run the benchmarks.
-	 * @param args see {@code --list} and {@code docs/benchmarks.md}
+	 * @param args see {@code --list} and {@code docs/reference/benchmarks.md}
 	 * @throws IOException if Redis cannot be started or results cannot be written
 	 * @throws InterruptedException if interrupted
 	 */

@@ -23,8 +23,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Tag("nightly")
 class BenchmarksIntegrationTests {
 
-	private static final Effort MOMENT = new Effort(1, 1, Duration.ofMillis(50), 1, Duration.ofMillis(50),
-			Duration.ofMillis(300), 1, Duration.ofMillis(100), Duration.ofSeconds(1), Duration.ofMillis(100));
+	private static final Effort MOMENT = new Effort(1, 1, Duration.ofMillis(50), Duration.ofMillis(50), 1,
+			Duration.ofMillis(50), Duration.ofMillis(300), 1, Duration.ofMillis(100), Duration.ofSeconds(1),
+			Duration.ofMillis(100));
 
 	private final ByteArrayOutputStream console = new ByteArrayOutputStream();
 
@@ -39,7 +40,7 @@ class BenchmarksIntegrationTests {
 		new Benchmarks(options, MOMENT, new PrintStream(this.console, true, StandardCharsets.UTF_8)).run();
 		String report = Files.readString(this.out.resolve("results.md"));
 		assertThat(report).as(this.console.toString(StandardCharsets.UTF_8))
-			.contains("| bare limit |", "| ours |", "× bare limit")
+			.contains("| bare limit |", "| ours |", "× bare limit", "† The JIT compiler did not rest")
 			.doesNotContain("failed");
 		assertThat(Files.readAllLines(this.out.resolve("results.csv")))
 			.anyMatch((line) -> line.startsWith("uncontended-pair,\"bare limit\",\"commands/pair\",1,2."))
@@ -53,7 +54,8 @@ class BenchmarksIntegrationTests {
 				"app-ours,app-shedlock,app-spring", "--out", this.out.toString());
 		new Benchmarks(options, MOMENT, new PrintStream(this.console, true, StandardCharsets.UTF_8)).run();
 		assertThat(this.console.toString(StandardCharsets.UTF_8)).doesNotContain("failed")
-			.contains("| 64 threads, 1 ms |", "| 64 threads, `onceFor`, 1 ms |");
+			.contains("| 64 threads, 1 ms |", "| 64 threads, `onceFor`, 1 ms |", "@DistributedLock: warm-up of ",
+					"† The JIT compiler did not rest");
 		assertThat(Files.readString(this.out.resolve("results.csv"))).contains(
 				"annotated-1-ms,\"@DistributedLock\",\"bytes/call\",1,",
 				"annotated-1-ms,\"ShedLock's @SchedulerLock\",", "annotated-1-ms,\"Spring Integration\",",
@@ -69,7 +71,7 @@ class BenchmarksIntegrationTests {
 			.as(this.console.toString(StandardCharsets.UTF_8))
 			.anyMatch((line) -> line.startsWith("overload,"))
 			.filteredOn((line) -> line.startsWith("cluster-") && line.contains("p50"))
-			.map((line) -> Double.parseDouble(line.substring(line.lastIndexOf(',') + 1)))
+			.map((line) -> Double.parseDouble(line.split(",", -1)[4]))
 			.singleElement()
 			.satisfies((micros) -> assertThat(micros).as("a pair takes two round trips").isGreaterThan(200_000));
 	}

@@ -4,12 +4,14 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.benchmarks.measure.Effort;
 import io.distributedlock.benchmarks.measure.Measure;
 import io.distributedlock.benchmarks.measure.Metric;
 import io.distributedlock.benchmarks.measure.Sample;
 import io.distributedlock.benchmarks.measure.Stage;
+import org.openjdk.jmh.profile.CompilerProfiler;
 import org.openjdk.jmh.profile.GCProfiler;
 import org.openjdk.jmh.results.Result;
 import org.openjdk.jmh.results.RunResult;
@@ -36,6 +38,8 @@ public final class InterceptedCall implements Measure {
 	private static final Metric BYTES_MORE = Metric.of("more B/call");
 
 	private static final String ALLOCATED = "gc.alloc.rate.norm";
+
+	private static final String COMPILED = "compiler.time.profiled";
 
 	private static final int ITERATIONS = 3;
 
@@ -80,6 +84,7 @@ public final class InterceptedCall implements Measure {
 			.measurementIterations(ITERATIONS)
 			.measurementTime(TimeValue.milliseconds(effort.time().dividedBy(2).toMillis()))
 			.addProfiler(GCProfiler.class)
+			.addProfiler(CompilerProfiler.class)
 			.verbosity(VerboseMode.SILENT)
 			.build();
 	}
@@ -90,7 +95,9 @@ public final class InterceptedCall implements Measure {
 			Sample sample = new Sample().with(NANOS, nanos(result))
 				.with(NANOS_MORE, nanos(result) - nanos(proxy))
 				.with(BYTES, bytes(result))
-				.with(BYTES_MORE, bytes(result) - bytes(proxy));
+				.with(BYTES_MORE, bytes(result) - bytes(proxy))
+				// The differences depend on the fork of the proxy, too
+				.withCompiler(false, Math.max(percentCompiling(result), percentCompiling(proxy)));
 			stage.add(this, title(result), sample);
 		});
 	}
@@ -102,6 +109,16 @@ public final class InterceptedCall implements Measure {
 
 	private static double nanos(RunResult result) {
 		return result.getPrimaryResult().getScore();
+	}
+
+	/**
+	 * JMH counts only compilations that have ended, but its single thread does not starve
+	 * the compiler.
+	 */
+	private static double percentCompiling(RunResult result) {
+		Result<?> millis = result.getSecondaryResults().get(COMPILED);
+		long measured = ITERATIONS * result.getParams().getMeasurement().getTime().convertTo(TimeUnit.MILLISECONDS);
+		return (millis != null) ? 100 * millis.getScore() / measured : Double.NaN;
 	}
 
 	private static double bytes(RunResult result) {

@@ -13,7 +13,6 @@ import io.distributedlock.benchmarks.task.CallLoop;
 import io.distributedlock.benchmarks.task.CloseClient;
 import io.distributedlock.benchmarks.task.OpenClient;
 import io.distributedlock.benchmarks.task.TeamResult;
-import io.distributedlock.benchmarks.task.WarmUp;
 import io.distributedlock.benchmarks.worker.Worker;
 import io.distributedlock.benchmarks.worker.WorkerException;
 
@@ -28,8 +27,6 @@ final class CallRounds {
 
 	private static final Metric REDIS_CPU = Metric.of("Redis CPU µs/call");
 
-	private static final Metric COMPILER = Metric.of("% of the time compiling");
-
 	private final Stage stage;
 
 	private final List<RedisServer> servers;
@@ -38,6 +35,8 @@ final class CallRounds {
 
 	private final Set<Contestant> failed = EnumSet.noneOf(Contestant.class);
 
+	private final Set<Contestant> warmUpCutShort = EnumSet.noneOf(Contestant.class);
+
 	CallRounds(Stage stage, List<RedisServer> servers) {
 		this.stage = stage;
 		this.servers = servers;
@@ -45,6 +44,7 @@ final class CallRounds {
 
 	void run(List<CallRow> rows) throws InterruptedException {
 		for (CallRow row : rows) {
+			this.warmUpCutShort.clear();
 			forEachEntry(row, this::warmUp);
 			for (int round = 0; round < this.stage.effort().rounds(); round++) {
 				forEachEntry(row, this::takeTurn);
@@ -73,27 +73,37 @@ final class CallRounds {
 
 	private void warmUp(CallRow row, Entry entry) throws InterruptedException {
 		Effort effort = this.stage.effort();
-		Duration longest = effort.warmUp()
-			.multipliedBy(this.stage.workers().isRunning(entry.contestant()) ? 1 : effort.firstWarmUp());
+		Duration longest = effort.warmUpBound(!this.stage.workers().isRunning(entry.contestant()));
 		if (this.open.add(entry.contestant())) {
 			ClientSettings settings = ClientSettings.defaults(this.servers.stream().map(RedisServer::port).toList(),
 					this.servers.get(0).isInCluster());
 			worker(entry).call(new OpenClient(entry.contestant(), settings));
 		}
-		worker(entry).call(new WarmUp(new CallLoop(row.threads(), entry.keys(), longest)));
+		CompilerWatch.Load load = (time) -> {
+			this.servers.forEach(RedisServer::deleteKeys);
+			worker(entry).call(new CallLoop(row.threads(), entry.keys(), time));
+		};
+		CompilerWatch.WarmUp warmUp = watch(entry).warmUp(load, effort.warmUp(), CompilerWatch.QUIET_STEPS, longest);
+		this.stage.tell(row, entry.title(), warmUp);
+		if (!warmUp.rested()) {
+			this.warmUpCutShort.add(entry.contestant());
+		}
 	}
 
 	private void takeTurn(CallRow row, Entry entry) throws InterruptedException {
 		this.servers.forEach(RedisServer::deleteKeys);
+		CompilerWatch watch = watch(entry);
 		double before = redisCpu();
+		watch.start();
 		TeamResult team = worker(entry).call(new CallLoop(row.threads(), entry.keys(), this.stage.effort().time()));
+		double compiling = watch.stop();
 		team.ensureNoFailures();
 		this.stage.add(row, entry.title(),
 				new Sample().with(CallRow.CALLS, team.perSecond())
 					.with(CallRow.BYTES, team.bytesEach())
 					.with(CLIENT_CPU, team.cpuMillisPerThousand())
 					.with(REDIS_CPU, (redisCpu() - before) / team.total())
-					.with(COMPILER, 100.0 * team.compilerNanos() / team.nanos()));
+					.withCompiler(this.warmUpCutShort.contains(entry.contestant()), compiling));
 	}
 
 	private void close(CallRow row, Entry entry) throws InterruptedException {
@@ -104,6 +114,10 @@ final class CallRounds {
 
 	private double redisCpu() {
 		return this.servers.stream().mapToDouble(RedisServer::cpuMicros).sum();
+	}
+
+	private CompilerWatch watch(Entry entry) {
+		return CompilerWatch.of(List.of(worker(entry)));
 	}
 
 	private Worker worker(Entry entry) {

@@ -42,16 +42,19 @@ final class HandOver extends InterleavedMeasure {
 		Clocks.ensureComparable(holder, waiter);
 		trial.redis().setDelayed(false);
 		try {
-			warmUp(trial.warmUp(), holder, waiter);
+			trial.warmUp((time) -> warmUp(time, holder, waiter));
 		}
 		finally {
 			trial.redis().setDelayed(true);
 		}
 		Duration untilWaiting = UNTIL_WAITING.plus(trial.redis().roundTrip().multipliedBy(4));
-		Histogram times = new Histogram(3);
-		for (int i = 0; i < trial.effort().handOvers(); i++) {
-			times.recordValue(Math.max(0, handOver(holder, waiter, untilWaiting)));
-		}
+		Histogram times = trial.measure(() -> {
+			Histogram histogram = new Histogram(3);
+			for (int i = 0; i < trial.effort().handOvers(); i++) {
+				histogram.recordValue(Math.max(0, handOver(holder, waiter, untilWaiting)));
+			}
+			return histogram;
+		});
 		return new Sample().with(P50, times.getValueAtPercentile(50) / 1e3)
 			.with(P99, times.getValueAtPercentile(99) / 1e3);
 	}

@@ -5,7 +5,6 @@ import java.time.Duration;
 import io.distributedlock.benchmarks.contestant.Contestant;
 import io.distributedlock.benchmarks.task.CountLockedKeys;
 import io.distributedlock.benchmarks.task.HoldKeys;
-import io.distributedlock.benchmarks.task.ReadCpu;
 import io.distributedlock.benchmarks.task.ReadHeap;
 import io.distributedlock.benchmarks.task.ReleaseKeys;
 import io.distributedlock.benchmarks.worker.Worker;
@@ -49,14 +48,12 @@ final class HeldAndRenewed extends InterleavedMeasure {
 		long heap = worker.call(new ReadHeap());
 		worker.call(new HoldKeys(PREFIX, this.count));
 		heap = worker.call(new ReadHeap()) - heap;
-		long cpu = worker.call(new ReadCpu());
-		double commands = trial.commandsPerSecond(effort.renewalWindow());
-		cpu = worker.call(new ReadCpu()) - cpu;
+		Trial.Upkeep upkeep = trial.upkeep(worker, effort.renewalWindow());
 		Trial.pause(effort.renewedTtl().minus(effort.renewalWindow()));
 		int free = this.count - other.call(new CountLockedKeys(PREFIX, this.count));
 		int lost = Math.max(free, worker.call(new ReleaseKeys(Duration.ZERO)).failures());
-		return new Sample().with(COMMANDS, commands)
-			.with(CPU, 100.0 * cpu / effort.renewalWindow().toNanos())
+		return new Sample().with(COMMANDS, upkeep.commandsPerSecond())
+			.with(CPU, upkeep.cpuPercent())
 			.with(HEAP, (double) heap / this.count)
 			.with(LOST, lost);
 	}

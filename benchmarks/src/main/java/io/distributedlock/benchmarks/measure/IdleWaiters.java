@@ -6,7 +6,6 @@ import java.util.concurrent.Future;
 import io.distributedlock.benchmarks.contestant.Contestant;
 import io.distributedlock.benchmarks.task.AwaitWaiters;
 import io.distributedlock.benchmarks.task.HoldKeys;
-import io.distributedlock.benchmarks.task.ReadCpu;
 import io.distributedlock.benchmarks.task.ReleaseKeys;
 import io.distributedlock.benchmarks.task.StartWaiting;
 import io.distributedlock.benchmarks.worker.KeyHolder;
@@ -64,23 +63,29 @@ final class IdleWaiters extends InterleavedMeasure {
 		Worker waiter = trial.open(1, trial.settings());
 		waiter.call(new StartWaiting(PREFIX, this.count));
 		Trial.pause(UNTIL_WAITING);
-		long cpu = waiter.call(new ReadCpu());
-		Sample sample = new Sample();
-		double commands = trial.commandsPerSecond(trial.effort().idle());
-		cpu = waiter.call(new ReadCpu()) - cpu;
+		Trial.Upkeep upkeep = trial.upkeep(waiter, trial.effort().idle());
 		connections = trial.redis().connections() - connections;
 		channels = trial.redis().channels() - channels;
+		Drain drain = trial.measure(() -> drain(holder, waiter));
+		return new Sample().with(FAILED, this.count - drain.acquired())
+			.with(COMMANDS, upkeep.commandsPerSecond())
+			.with(CPU, upkeep.cpuPercent())
+			.with(CONNECTIONS, (double) connections)
+			.with(CHANNELS, (double) channels)
+			.with(DRAIN, drain.millis());
+	}
+
+	private static Drain drain(Worker holder, Worker waiter) throws InterruptedException {
 		long start = System.nanoTime();
 		Future<KeyHolder.Released> released = holder.submit(new ReleaseKeys(Duration.ZERO));
 		Waiters.Outcome outcome = waiter.call(new AwaitWaiters(TIMEOUT));
-		double drain = (System.nanoTime() - start) / 1e6;
+		double millis = (System.nanoTime() - start) / 1e6;
 		Worker.await(released);
-		return sample.with(FAILED, this.count - outcome.acquired())
-			.with(COMMANDS, commands)
-			.with(CPU, 100.0 * cpu / trial.effort().idle().toNanos())
-			.with(CONNECTIONS, (double) connections)
-			.with(CHANNELS, (double) channels)
-			.with(DRAIN, drain);
+		return new Drain(outcome.acquired(), millis);
+	}
+
+	private record Drain(int acquired, double millis) {
+
 	}
 
 }

@@ -107,8 +107,8 @@ abstract class InterleavedMeasure implements Measure {
 
 	private void takeTurn(Stage stage, Contestant contestant, int round) throws InterruptedException {
 		try {
-			Trial trial = new Trial(stage, servers(stage), contestant, round == 1);
-			stage.add(this, contestant.title(), take(trial));
+			Trial trial = new Trial(stage, this, servers(stage), contestant, round == 1);
+			stage.add(this, contestant.title(), trial.withCompiler(take(trial)));
 			trial.end();
 		}
 		catch (InterruptedException ex) {

@@ -29,8 +29,8 @@ final class Overload extends InterleavedMeasure {
 	Sample take(Trial trial) throws Exception {
 		Worker worker = trial.open(0, trial.settings());
 		Duration time = trial.effort().time();
-		worker.call(arrivals(trial.warmUp()));
-		Arrivals.Result result = worker.call(arrivals(time));
+		trial.warmUp((step) -> worker.call(arrivals(step)));
+		Arrivals.Result result = trial.measure(() -> worker.call(arrivals(time)));
 		return new Sample().with(GRANTED, 100.0 * result.grants() / time.dividedBy(WORK))
 			.with(P99, result.p99Nanos() / 1e6);
 	}

@@ -55,11 +55,13 @@ final class QuorumFault extends InterleavedMeasure {
 		Quorum quorum = trial.quorum();
 		Worker worker = trial.open(0, trial.settings());
 		try {
-			worker.call(new TimedPairs(trial.warmUp()));
-			TimedPairsResult before = worker.call(new TimedPairs(trial.effort().watch()));
-			this.fault.strike(quorum, this.count);
-			// Some need seconds for a pair and do only one
-			TimedPairsResult after = worker.call(new TimedPairs(trial.effort().time()));
+			trial.warmUp((time) -> worker.call(new TimedPairs(time)));
+			TimedPairsResult before = trial.measure(() -> worker.call(new TimedPairs(trial.effort().watch())));
+			TimedPairsResult after = trial.measure(() -> {
+				this.fault.strike(quorum, this.count);
+				// Some need seconds for a pair and do only one
+				return worker.call(new TimedPairs(trial.effort().time()));
+			});
 			return new Sample().with(ALL_UP, before.p50Nanos() / 1e3)
 				.with(FIRST, after.firstNanos() / 1e6)
 				.with(P50, after.p50Nanos() / 1e3)

@@ -38,7 +38,7 @@ public record Stage(ServerSettings servers, RedisServer redis, Quorum quorum, Cl
 		this.results.add(measure, contestant, sample);
 		StringBuilder line = new StringBuilder("%s, %s:".formatted(measure.id(), contestant));
 		sample.values().forEach((metric, value) -> line.append("  %s %.4g".formatted(metric.name(), value)));
-		tell(line.toString());
+		tell(line + (sample.isUnsettled() ? "  (compiler not at rest)" : ""));
 	}
 
 	/**
@@ -49,6 +49,14 @@ public record Stage(ServerSettings servers, RedisServer redis, Quorum quorum, Cl
 	public void note(Table measure, String note) {
 		this.results.note(measure, note);
 		tell("%s: %s".formatted(measure.id(), note));
+	}
+
+	/**
+	 * Tell how a warm-up went.
+	 */
+	void tell(Table measure, String contestant, CompilerWatch.WarmUp warmUp) {
+		tell("%s, %s: warm-up of %.1f s, compiler %s".formatted(measure.id(), contestant,
+				warmUp.time().toMillis() / 1e3, warmUp.rested() ? "at rest" : "not at rest"));
 	}
 
 	private void tell(String line) {

@@ -3,7 +3,9 @@ package io.distributedlock.benchmarks.measure;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.benchmarks.contestant.ClientSettings;
@@ -17,6 +19,7 @@ import io.distributedlock.benchmarks.task.CloseClient;
 import io.distributedlock.benchmarks.task.OpenClient;
 import io.distributedlock.benchmarks.task.PairLoop;
 import io.distributedlock.benchmarks.task.PairLoopResult;
+import io.distributedlock.benchmarks.task.ReadCpu;
 import io.distributedlock.benchmarks.task.ThreadKind;
 import io.distributedlock.benchmarks.worker.Worker;
 
@@ -32,6 +35,8 @@ final class Trial {
 
 	private final Stage stage;
 
+	private final Table measure;
+
 	private final List<RedisServer> servers;
 
 	private final Contestant contestant;
@@ -40,8 +45,15 @@ final class Trial {
 
 	private final List<Worker> opened = new ArrayList<>();
 
-	Trial(Stage stage, List<RedisServer> servers, Contestant contestant, boolean first) {
+	private final CompilerWatch watch = CompilerWatch.of(this.opened);
+
+	private final DoubleSummaryStatistics compiling = new DoubleSummaryStatistics();
+
+	private boolean warmUpCutShort;
+
+	Trial(Stage stage, Table measure, List<RedisServer> servers, Contestant contestant, boolean first) {
 		this.stage = stage;
+		this.measure = measure;
 		this.servers = servers;
 		this.contestant = contestant;
 		this.first = first;
@@ -68,12 +80,34 @@ final class Trial {
 	}
 
 	/**
-	 * Return how long to warm up: the first time longer, and for each JVM, as they share
-	 * the cores on which they compile.
+	 * Repeat a load until the compilers of all connected instances rest.
 	 */
-	Duration warmUp() {
-		int times = this.first ? effort().firstWarmUp() * Math.max(1, this.opened.size()) : 1;
-		return effort().warmUp().multipliedBy(times);
+	void warmUp(CompilerWatch.Load load) throws InterruptedException {
+		// In later rounds, only the connections are new
+		int quietSteps = this.first ? CompilerWatch.QUIET_STEPS : 1;
+		CompilerWatch.WarmUp warmUp = this.watch.warmUp(load, effort().warmUp(), quietSteps,
+				effort().warmUpBound(this.first));
+		this.stage.tell(this.measure, this.contestant.title(), warmUp);
+		this.warmUpCutShort = !warmUp.rested();
+	}
+
+	/**
+	 * Measure time or CPU, while watching the compilers of all connected instances.
+	 */
+	<R> R measure(Callable<R> measurement) throws Exception {
+		this.watch.start();
+		R result = measurement.call();
+		this.compiling.accept(this.watch.stop());
+		return result;
+	}
+
+	/**
+	 * Add what the compilers did, if anything was {@linkplain #measure measured} that
+	 * depends on them.
+	 */
+	Sample withCompiler(Sample sample) {
+		return (this.compiling.getCount() > 0) ? sample.withCompiler(this.warmUpCutShort, this.compiling.getMax())
+				: sample;
 	}
 
 	/**
@@ -111,12 +145,12 @@ final class Trial {
 	 * measure it.
 	 */
 	<R> Counted<R> count(Action<R> action) throws Exception {
-		action.run(warmUp());
+		warmUp(action::run);
 		CommandMonitor monitor = redis().monitor();
 		action.run(effort().watch());
 		CommandOrigins origins = monitor.stop(redis());
 		CommandStats before = redis().commandStats();
-		R result = action.run(effort().time());
+		R result = measure(() -> action.run(effort().time()));
 		CommandStats commands = redis().commandStats().since(before);
 		return new Counted<>(result, commands.byClients(origins), commands.all());
 	}
@@ -132,6 +166,17 @@ final class Trial {
 		CommandStats commands = redis().commandStats().since(before);
 		double seconds = (System.nanoTime() - start) / 1e9;
 		return commands.byClients(monitor.stop(redis())) / seconds;
+	}
+
+	/**
+	 * Measure what an instance costs while it is left to itself.
+	 */
+	Upkeep upkeep(Worker worker, Duration time) throws Exception {
+		return measure(() -> {
+			long cpu = worker.call(new ReadCpu());
+			double commands = commandsPerSecond(time);
+			return new Upkeep(commands, 100.0 * (worker.call(new ReadCpu()) - cpu) / time.toNanos());
+		});
 	}
 
 	static void pause(Duration time) throws InterruptedException {
@@ -154,7 +199,7 @@ final class Trial {
 	 */
 	interface Action<R> {
 
-		R run(Duration time) throws Exception;
+		R run(Duration time) throws InterruptedException;
 
 	}
 
@@ -167,6 +212,16 @@ final class Trial {
 	 * @param calls how many commands Redis executed, those within scripts included
 	 */
 	record Counted<R>(R result, double commands, double calls) {
+
+	}
+
+	/**
+	 * What an instance costs while it is left to itself.
+	 *
+	 * @param commandsPerSecond what clients sent
+	 * @param cpuPercent the CPU time of its JVM
+	 */
+	record Upkeep(double commandsPerSecond, double cpuPercent) {
 
 	}
 

@@ -24,7 +24,7 @@ public final class CsvReport {
 	 * @return the text
 	 */
 	public String write() {
-		StringBuilder text = new StringBuilder("measure,contestant,metric,round,value\n");
+		StringBuilder text = new StringBuilder("measure,contestant,metric,round,value,remark\n");
 		for (Table measure : this.results.measures()) {
 			this.results.samples(measure).forEach((contestant, samples) -> {
 				for (int i = 0; i < samples.size(); i++) {
@@ -44,6 +44,7 @@ public final class CsvReport {
 				.append(round)
 				.append(',')
 				.append(value)
+				.append(sample.isUnsettled() ? ",JIT compiler not at rest" : ",")
 				.append('\n'));
 	}
 

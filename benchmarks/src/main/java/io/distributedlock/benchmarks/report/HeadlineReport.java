@@ -45,11 +45,12 @@ public final class HeadlineReport {
 		List<List<String>> bytes = new ArrayList<>(List.of(header("kB allocated per call")));
 		for (CallRow row : this.rows) {
 			String limit = row.references().get(0);
-			rates.add(cells(row, "%s: %s/s".formatted(limit, rate(row, limit)),
-					(column) -> format("%.2f", ratio(row, column))));
+			rates.add(cells(row, "%s: %s/s".formatted(limit, median(row, limit, CallRow.CALLS)),
+					(column) -> ratio(row, column)));
 			bytes.add(cells(row, kilobytes(row, limit), (column) -> kilobytes(row, column)));
 		}
-		return "## The annotated call with Actuator\n\n%s\n%s\n%s".formatted(table(rates), table(bytes), notes());
+		String tables = "%s\n%s\n".formatted(table(rates), table(bytes));
+		return "## The annotated call with Actuator\n\n" + tables + Figure.legend(tables) + notes();
 	}
 
 	private static List<String> header(String title) {
@@ -64,29 +65,21 @@ public final class HeadlineReport {
 		return cells;
 	}
 
-	private double ratio(CallRow row, String column) {
-		return median(row, column, CallRow.CALLS) / median(row, row.references().get(0), CallRow.CALLS);
-	}
-
-	private String rate(CallRow row, String column) {
-		double median = median(row, column, CallRow.CALLS);
-		return Double.isNaN(median) ? "–" : Summary.format(median);
+	private String ratio(CallRow row, String column) {
+		return median(row, column, CallRow.CALLS).dividedBy(median(row, row.references().get(0), CallRow.CALLS))
+			.format((ratio) -> String.format(Locale.ROOT, "%.2f", ratio));
 	}
 
 	private String kilobytes(CallRow row, String column) {
-		return format("%.1f", median(row, column, CallRow.BYTES) / 1000);
+		return median(row, column, CallRow.BYTES).format((bytes) -> String.format(Locale.ROOT, "%.1f", bytes / 1000));
 	}
 
 	/**
 	 * Return the median of all rounds, or NaN if there were none.
 	 */
-	private double median(CallRow row, String column, Metric metric) {
+	private Figure median(CallRow row, String column, Metric metric) {
 		List<Sample> samples = this.results.samples(row).getOrDefault(column, List.of());
-		return samples.isEmpty() ? Double.NaN : MarkdownReport.summary(samples, metric).median();
-	}
-
-	private static String format(String format, double number) {
-		return Double.isNaN(number) ? "–" : String.format(Locale.ROOT, format, number);
+		return samples.isEmpty() ? new Figure(Double.NaN, false) : MarkdownReport.summary(samples, metric).median();
 	}
 
 	private static String table(List<List<String>> lines) {

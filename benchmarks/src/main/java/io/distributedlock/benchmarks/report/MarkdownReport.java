@@ -5,9 +5,9 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 import io.distributedlock.benchmarks.measure.Metric;
 import io.distributedlock.benchmarks.measure.Results;
@@ -45,7 +45,7 @@ public final class MarkdownReport {
 		Map<String, List<Sample>> samples = this.results.samples(measure);
 		if (!samples.isEmpty()) {
 			table(measure, samples).forEach((row) -> text.append(row).append('\n'));
-			text.append('\n');
+			text.append('\n').append(Figure.legend(text.toString()));
 		}
 		this.results.notes(measure).forEach((note) -> text.append("- ").append(note).append('\n'));
 		return text.toString();
@@ -87,12 +87,14 @@ public final class MarkdownReport {
 	}
 
 	private static String ratio(List<Sample> own, List<Sample> reference, Metric metric) {
-		return Summary.format(summary(own, metric).median() / summary(reference, metric).median());
+		return summary(own, metric).median().dividedBy(summary(reference, metric).median()).toString();
 	}
 
 	static Summary summary(List<Sample> samples, Metric metric) {
-		return Summary
-			.of(samples.stream().map((sample) -> sample.values().get(metric)).filter(Objects::nonNull).toList());
+		return Summary.of(samples.stream()
+			.flatMap((sample) -> Stream.ofNullable(sample.values().get(metric))
+				.map((value) -> new Figure(value, sample.isUnsettled())))
+			.toList());
 	}
 
 	static String row(List<String> cells) {

@@ -1,6 +1,7 @@
 package io.distributedlock.benchmarks.report;
 
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 
@@ -11,20 +12,21 @@ import java.util.Locale;
  * @param min the lowest
  * @param max the highest
  */
-record Summary(double median, double min, double max) {
+record Summary(Figure median, Figure min, Figure max) {
 
-	static Summary of(Collection<Double> values) {
-		List<Double> sorted = values.stream().sorted().toList();
-		int middle = sorted.size() / 2;
-		double median = (sorted.size() % 2 != 0) ? sorted.get(middle)
-				: (sorted.get(middle - 1) + sorted.get(middle)) / 2;
-		return new Summary(median, sorted.get(0), sorted.get(sorted.size() - 1));
+	static Summary of(Collection<Figure> rounds) {
+		List<Figure> sorted = rounds.stream().sorted(Comparator.comparingDouble(Figure::value)).toList();
+		int size = sorted.size();
+		double median = (sorted.get((size - 1) / 2).value() + sorted.get(size / 2).value()) / 2;
+		// With fewer than half unsettled, the median lies within the range of the others
+		boolean unsettled = 2 * sorted.stream().filter(Figure::unsettled).count() >= size;
+		return new Summary(new Figure(median, unsettled), sorted.get(0), sorted.get(size - 1));
 	}
 
 	@Override
 	public String toString() {
-		String text = format(this.median);
-		return (this.min < this.max) ? "%s (%s–%s)".formatted(text, format(this.min), format(this.max)) : text;
+		return (this.min.value() < this.max.value()) ? "%s (%s–%s)".formatted(this.median, this.min, this.max)
+				: this.median.toString();
 	}
 
 	/**

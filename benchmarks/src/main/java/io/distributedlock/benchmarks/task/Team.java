@@ -56,7 +56,6 @@ final class Team {
 		this.ready.await();
 		sleepUntil(startAt);
 		long bytes = Allocations.bytes();
-		long compiler = CompilerTime.nanos();
 		long cpu = ProcessCpu.nanos();
 		long begin = System.nanoTime();
 		this.start.countDown();
@@ -66,11 +65,10 @@ final class Team {
 		this.timeIsUp = true;
 		long elapsed = System.nanoTime() - begin;
 		cpu = ProcessCpu.nanos() - cpu;
-		compiler = CompilerTime.nanos() - compiler;
 		this.done.await();
 		long[] counts = this.members.stream().mapToLong((member) -> member.count).toArray();
 		long failures = this.members.stream().mapToLong((member) -> member.failures).sum();
-		return new TeamResult(elapsed, cpu, compiler, bytes, counts, failures, String.valueOf(this.failure.get()));
+		return new TeamResult(elapsed, cpu, bytes, counts, failures, String.valueOf(this.failure.get()));
 	}
 
 	private static void sleepUntil(long time) throws InterruptedException {

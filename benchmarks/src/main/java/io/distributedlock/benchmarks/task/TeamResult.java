@@ -8,14 +8,13 @@ import java.util.Arrays;
  *
  * @param nanos how long it worked
  * @param cpuNanos CPU time of its JVM in that time
- * @param compilerNanos how long its JVM compiled in that time
  * @param bytes what all threads of its JVM allocated in that time
  * @param counts how often each of its threads did its work
  * @param failures how often that failed
  * @param firstFailure why it failed for the first time
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-public record TeamResult(long nanos, long cpuNanos, long compilerNanos, long bytes, long[] counts, long failures,
+public record TeamResult(long nanos, long cpuNanos, long bytes, long[] counts, long failures,
 		String firstFailure) implements Serializable {
 
 	/**
