@@ -64,7 +64,10 @@ final class LockClientConfiguration {
 		catch (NoSuchFieldError ex) {
 			// Lettuce 6.5, which Spring Boot 3.5.0 brings, has no such filter
 		}
+		// Never suspend reconnections: for Lettuce, a handshake that a hung Redis leaves
+		// unanswered is a protocol failure, too
 		return builder.autoReconnect(true)
+			.suspendReconnectOnProtocolFailure(false)
 			.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)
 			.timeoutOptions(timeoutOptions(client, options.getTimeoutOptions()))
 			.build();

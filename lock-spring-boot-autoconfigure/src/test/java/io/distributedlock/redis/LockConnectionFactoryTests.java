@@ -131,6 +131,7 @@ class LockConnectionFactoryTests {
 	void clientOptionsOfTheApplicationAreKeptExceptForReconnections() {
 		ClientOptions options = ClientOptions.builder()
 			.autoReconnect(false)
+			.suspendReconnectOnProtocolFailure(true)
 			.disconnectedBehavior(DisconnectedBehavior.ACCEPT_COMMANDS)
 			.socketOptions(SocketOptions.builder().connectTimeout(Duration.ofSeconds(3)).keepAlive(true).build())
 			.protocolVersion(ProtocolVersion.RESP2)
@@ -140,7 +141,7 @@ class LockConnectionFactoryTests {
 			.build();
 		ClientOptions copy = options(new RedisStandaloneConfiguration(), options);
 		assertThat(copy).usingRecursiveComparison()
-			.ignoringFields("autoReconnect", "disconnectedBehavior")
+			.ignoringFields("autoReconnect", "suspendReconnectOnProtocolFailure", "disconnectedBehavior")
 			.isEqualTo(options);
 		assertReconnects(copy);
 	}
@@ -149,6 +150,7 @@ class LockConnectionFactoryTests {
 	void clusterOptionsOfTheApplicationAreKept() {
 		ClusterClientOptions options = ClusterClientOptions.builder()
 			.autoReconnect(false)
+			.suspendReconnectOnProtocolFailure(true)
 			.maxRedirects(2)
 			.validateClusterNodeMembership(true)
 			.requestQueueSize(77)
@@ -156,7 +158,8 @@ class LockConnectionFactoryTests {
 		ClientOptions copy = options(new RedisClusterConfiguration(), options);
 		assertThat(copy).isInstanceOf(ClusterClientOptions.class)
 			.usingRecursiveComparison()
-			.ignoringFields("autoReconnect", "disconnectedBehavior", "timeoutOptions", "topologyRefreshOptions")
+			.ignoringFields("autoReconnect", "suspendReconnectOnProtocolFailure", "disconnectedBehavior",
+					"timeoutOptions", "topologyRefreshOptions")
 			.isEqualTo(options);
 		assertReconnects(copy);
 	}
@@ -282,6 +285,7 @@ class LockConnectionFactoryTests {
 
 	private static void assertReconnects(ClientOptions options) {
 		assertThat(options.isAutoReconnect()).isTrue();
+		assertThat(options.isSuspendReconnectOnProtocolFailure()).isFalse();
 		assertThat(options.getDisconnectedBehavior()).isEqualTo(DisconnectedBehavior.REJECT_COMMANDS);
 	}
 
