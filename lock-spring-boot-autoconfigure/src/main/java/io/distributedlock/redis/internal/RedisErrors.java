@@ -98,9 +98,11 @@ public final class RedisErrors {
 
 	/**
 	 * The error of a script that uses a command or an option that the server lacks.
+	 * Before Redis 5, a script may not write after it has read the time.
 	 */
 	private static final Pattern UNSUPPORTED_IN_SCRIPT = Pattern
-		.compile("(?i)user_script.*syntax error|unknown \\w+ command called from|not allowed from script");
+		.compile("(?i)user_script.*syntax error|unknown \\w+ command called from|not allowed from script"
+				+ "|after non deterministic");
 
 	private static final Pattern DIFFERENT_SLOTS = Pattern.compile("\\bCROSSSLOT\\b|\\bsame slot\\b");
 

@@ -58,6 +58,7 @@ class RedisErrorsTests {
 			"ERR bad lua script for redis cluster, all the keys that the script uses should be passed using the KEYS array|script_check_enable",
 			"ERR unknown command 'wait', with args beginning with: '1' '500'|min-replicas",
 			"ERR Error running script (call to f_1): @user_script:34: ERR syntax error|Redis 6.2",
+			"ERR Error running script (call to f_1): @user_script:34: @user_script: 34: Write commands not allowed after non deterministic commands|Redis 6.2",
 			"user_script:31: attempt to compare nil with number|configuration",
 			"ERR user_script:1: Script attempted to access nonexistent global variable 'x' script: 1f, on @user_script:1.|configuration",
 			"ERR Error running script (call to f_1): @user_script:2: attempt to index a nil value|configuration",
