@@ -131,6 +131,8 @@ final class PrimaryWatch {
 		this.polling.cancel(false);
 		this.primary.cancel(false);
 		Connections.shutDown(this.client);
+		// The resources own no threads, but Lettuce warns if they are never shut down
+		this.client.getResources().shutdown();
 	}
 
 	private void poll() {
