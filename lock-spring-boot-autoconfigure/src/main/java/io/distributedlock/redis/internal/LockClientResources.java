@@ -15,6 +15,7 @@ import io.lettuce.core.tracing.Tracing;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.handler.flush.FlushConsolidationHandler;
+import io.netty.resolver.DefaultAddressResolverGroup;
 
 /**
  * Makes the client resources for locks. They have the threads and settings of the
@@ -24,6 +25,7 @@ import io.netty.handler.flush.FlushConsolidationHandler;
  * seconds, but locks must be available soon after Redis is.
  * <li>Silent connections are closed: see {@link SilenceHandler}. Attempts to connect to a
  * silent host end as soon.
+ * <li>The JDK looks up host names on other threads: see {@link BackgroundResolvers}.
  * <li>No command is sent twice: see {@link NoReplayHandler}.
  * <li>Commands are neither traced nor timed. The observations of locks cover that time
  * already, and polls would flood the traces and meters of the application.
@@ -103,7 +105,8 @@ public final class LockClientResources {
 	}
 
 	/**
-	 * Adds a {@link SilenceHandler} and a {@link NoReplayHandler} to each connection.
+	 * Adds a {@link SilenceHandler} and a {@link NoReplayHandler} to each connection, and
+	 * replaces Netty's blocking resolver.
 	 *
 	 * @param application the customizer of the application
 	 * @param limits the time limits
@@ -117,6 +120,9 @@ public final class LockClientResources {
 		@Override
 		public void afterBootstrapInitialized(Bootstrap bootstrap) {
 			this.application.afterBootstrapInitialized(bootstrap);
+			if (bootstrap.config().resolver() instanceof DefaultAddressResolverGroup) {
+				bootstrap.resolver(BackgroundResolvers.SHARED);
+			}
 		}
 
 		@Override

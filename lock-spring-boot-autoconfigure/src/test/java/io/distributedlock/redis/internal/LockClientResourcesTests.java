@@ -1,5 +1,6 @@
 package io.distributedlock.redis.internal;
 
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
@@ -7,11 +8,15 @@ import javax.net.ssl.SSLContext;
 
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
+import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.DefaultEventLoop;
 import io.netty.channel.EventLoop;
 import io.netty.channel.local.LocalChannel;
 import io.netty.handler.ssl.SslHandler;
+import io.netty.resolver.AddressResolverGroup;
+import io.netty.resolver.DefaultAddressResolverGroup;
+import io.netty.resolver.NoopAddressResolverGroup;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -58,6 +63,32 @@ class LockClientResourcesTests {
 		finally {
 			application.shutdown(0, 0, TimeUnit.SECONDS);
 		}
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void onlyTheBlockingResolverOfNettyIsReplaced(boolean shared) {
+		ClientResources application = ClientResources.create();
+		ClientResources locks = LockClientResources.create(shared ? Optional.of(application) : Optional.empty(),
+				TimeLimits.DEFAULT, false);
+		ClientResources polling = LockClientResources.forPolling(locks);
+		try {
+			assertThat(List.of(locks, polling)).allSatisfy((resources) -> {
+				assertThat(resolver(resources, DefaultAddressResolverGroup.INSTANCE))
+					.isInstanceOf(BackgroundResolvers.class);
+				assertThat(resolver(resources, NoopAddressResolverGroup.INSTANCE))
+					.isSameAs(NoopAddressResolverGroup.INSTANCE);
+			});
+		}
+		finally {
+			List.of(polling, locks, application).forEach((resources) -> resources.shutdown(0, 0, TimeUnit.SECONDS));
+		}
+	}
+
+	private static Object resolver(ClientResources resources, AddressResolverGroup<?> configured) {
+		Bootstrap bootstrap = new Bootstrap().resolver(configured);
+		resources.nettyCustomizer().afterBootstrapInitialized(bootstrap);
+		return bootstrap.config().resolver();
 	}
 
 	@ParameterizedTest
