@@ -414,6 +414,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		}, factory.executor(), true, this.scripts, this.movingSlot, limits, System::nanoTime);
 		ServerChecks checks = new ServerChecks(() -> connection.connected().commands(), this.keys, limits);
 		hints.requirePublishing(() -> checks.publish(channel));
+		hints.retryFailedAttempts();
 		LockStoreUnavailableException replaced = new LockStoreUnavailableException("The connection was replaced", null);
 		connection.whenReplaced(() -> {
 			batcher.abandonCalls(replaced);

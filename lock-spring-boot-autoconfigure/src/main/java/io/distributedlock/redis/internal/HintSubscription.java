@@ -1,5 +1,7 @@
 package io.distributedlock.redis.internal;
 
+import java.net.SocketAddress;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -15,6 +17,8 @@ import io.distributedlock.internal.DaemonThreads;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.StoreListener;
+import io.lettuce.core.RedisChannelHandler;
+import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import org.apache.commons.logging.Log;
@@ -68,6 +72,8 @@ public final class HintSubscription {
 
 	private final Messages messages = new Messages();
 
+	private final Reconnections reconnections = new Reconnections();
+
 	private final AtomicReference<State> state = new AtomicReference<>(State.IDLE);
 
 	private final Set<StatefulRedisPubSubConnection<String, String>> subscribed = ConcurrentHashMap.newKeySet();
@@ -78,6 +84,13 @@ public final class HintSubscription {
 	 * Whether the connections lead to a former primary.
 	 */
 	private volatile boolean outdated;
+
+	/**
+	 * The wait of the latest attempt for the replies to {@code SUBSCRIBE}.
+	 */
+	private volatile CompletableFuture<Void> opening = new CompletableFuture<>();
+
+	private volatile boolean retriesAttempts;
 
 	private volatile @Nullable Supplier<CompletionStage<?>> publisher;
 
@@ -115,6 +128,14 @@ public final class HintSubscription {
 	}
 
 	/**
+	 * Repeat a failed attempt to open the subscription after a pause. Otherwise it takes
+	 * another call of {@link #open()}, which a holder makes only when it renews.
+	 */
+	public void retryFailedAttempts() {
+		this.retriesAttempts = true;
+	}
+
+	/**
 	 * Return whether messages arrive at present.
 	 * @return whether the subscription is open
 	 */
@@ -146,12 +167,17 @@ public final class HintSubscription {
 	}
 
 	/**
-	 * Replace the connections in the background if the subscription is open, or as soon
-	 * as it is.
+	 * Replace the connections in the background, unless the subscription was never
+	 * needed. An attempt that is under way is cancelled, as a former primary may never
+	 * reply.
 	 */
 	public void openAgain() {
 		this.outdated = true;
+		this.opening.cancel(false);
 		connectIf(State.OPEN);
+		if (this.failedAt != null) {
+			connectIf(State.IDLE);
+		}
 	}
 
 	private void connectIf(State expected) {
@@ -193,16 +219,31 @@ public final class HintSubscription {
 	/**
 	 * Subscribe later to the nodes that are missing, and repeat that until none is.
 	 */
-	private void subscribeToMissingNodes(PubSubNodes connected) {
-		if (this.retrying.compareAndSet(false, true)) {
-			Runnable retry = () -> {
-				this.retrying.set(false);
-				if (this.nodes == connected && this.subscribed.size() < connected.connections().size()) {
-					subscribe(connected).whenComplete((ignored, failure) -> subscribeToMissingNodes(connected));
-				}
-			};
-			LockTimer.SHARED.schedule(() -> inBackground(retry), BackOff.LIMIT.toNanos());
+	private void retryLater() {
+		if (this.state.get() != State.CLOSED && this.retrying.compareAndSet(false, true)) {
+			LockTimer.SHARED.schedule(() -> inBackground(this::retry), BackOff.LIMIT.toNanos());
 		}
+	}
+
+	private void retry() {
+		this.retrying.set(false);
+		PubSubNodes connected = this.nodes;
+		if (connected != null) {
+			List<CompletionStage<StatefulRedisPubSubConnection<String, String>>> connections = connected.connections();
+			if (!connections.stream().allMatch(this::hasSubscribed)) {
+				subscribe(connections).whenComplete((ignored, failure) -> retryLater());
+			}
+		}
+		else if (this.retriesAttempts) {
+			connectIf(State.IDLE);
+		}
+	}
+
+	private boolean hasSubscribed(CompletionStage<StatefulRedisPubSubConnection<String, String>> connection) {
+		return connection.thenApply(this.subscribed::contains)
+			.exceptionally((failure) -> false)
+			.toCompletableFuture()
+			.getNow(false);
 	}
 
 	private void connect() {
@@ -217,18 +258,22 @@ public final class HintSubscription {
 			PubSubNodes connected = this.connector.get();
 			this.nodes = connected;
 			connected.onChange(this::subscribeToNewNodes);
-			subscribe(connected).toCompletableFuture().get();
+			this.opening = subscribe(connected.connections()).toCompletableFuture();
+			if (this.outdated) {
+				this.opening.cancel(false);
+			}
+			this.opening.get();
 			if (this.state.compareAndSet(State.OPENING, State.OPEN)) {
 				this.failures.set(0);
 				this.listener.checkAll();
-				subscribeToMissingNodes(connected);
+				retryLater();
 			}
 			else {
 				closeNodes();
 			}
 		}
 		catch (RuntimeException | ExecutionException ex) {
-			failed(ex, published);
+			failed(ex, published && !this.outdated);
 		}
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
@@ -275,6 +320,10 @@ public final class HintSubscription {
 				warnOfPolling(cause, "If a proxy does not support SUBSCRIBE, connect without it.");
 			}
 			this.state.compareAndSet(State.OPENING, State.IDLE);
+			// Such a proxy gets further attempts only when a caller needs messages
+			if (!published || this.failures.get() < FAILURES_BEFORE_WARNING) {
+				retryLater();
+			}
 		}
 		else if (this.state.compareAndSet(State.OPENING, State.FORBIDDEN)) {
 			// Advise the pattern of all channels, because the name of this one changes
@@ -294,9 +343,9 @@ public final class HintSubscription {
 	 * Subscribe to all nodes that are missing. One node that can be reached is enough,
 	 * and the others are subscribed as soon as they can be reached.
 	 */
-	private CompletionStage<Void> subscribe(PubSubNodes all) {
-		CompletableFuture<Void> complete = Futures.allOf(all.connections()
-			.stream()
+	private CompletionStage<Void> subscribe(
+			List<CompletionStage<StatefulRedisPubSubConnection<String, String>>> connections) {
+		CompletableFuture<Void> complete = Futures.allOf(connections.stream()
 			.map((connection) -> LockTimer.SHARED
 				.limit(connection.thenCompose(this::subscribe).toCompletableFuture().copy(), timeout())));
 		return complete
@@ -310,9 +359,11 @@ public final class HintSubscription {
 		if (this.subscribed.contains(connection)) {
 			return CompletableFuture.completedStage(null);
 		}
-		// Remove the listener first, so that it is not added twice after a failed attempt
+		// Remove the listeners first, so that none is added twice after a failed attempt
 		connection.removeListener(this.messages);
 		connection.addListener(this.messages);
+		connection.removeListener(this.reconnections);
+		connection.addListener(this.reconnections);
 		return connection.async()
 			.publish(this.channel, "")
 			.exceptionallyCompose((failure) -> RedisErrors.isForbidden(failure) ? CompletableFuture.failedStage(failure)
@@ -321,12 +372,25 @@ public final class HintSubscription {
 			.thenRun(() -> this.subscribed.add(connection));
 	}
 
+	/**
+	 * Repeat the subscription of a connection that has come back, to learn whether it
+	 * holds. Lettuce tries only once, and only logs a refusal, such as {@code BUSY}.
+	 */
+	private void confirm(StatefulRedisPubSubConnection<String, String> connection) {
+		connection.async().subscribe(this.channel).whenComplete((ignored, failure) -> {
+			// A connection that was lost again is confirmed when it is back
+			if (failure != null && connection.isOpen() && this.subscribed.remove(connection)) {
+				retryLater();
+			}
+		});
+	}
+
 	private void subscribeToNewNodes() {
 		PubSubNodes connected = this.nodes;
 		if (connected != null && this.state.get() != State.CLOSED) {
 			this.subscribed.removeIf((connection) -> !connection.isOpen());
-			subscribe(connected).whenComplete((ignored, failure) -> this.listener.checkAll());
-			subscribeToMissingNodes(connected);
+			retryLater();
+			subscribe(connected.connections()).whenComplete((ignored, failure) -> this.listener.checkAll());
 		}
 	}
 
@@ -345,6 +409,20 @@ public final class HintSubscription {
 		if (connected != null) {
 			connected.close();
 		}
+	}
+
+	/**
+	 * Confirms the subscription of each connection that has come back.
+	 */
+	private final class Reconnections implements RedisConnectionStateListener {
+
+		@Override
+		public void onRedisConnected(RedisChannelHandler<?, ?> connection, SocketAddress address) {
+			HintSubscription.this.subscribed.stream()
+				.filter(connection::equals)
+				.forEach(HintSubscription.this::confirm);
+		}
+
 	}
 
 	/**

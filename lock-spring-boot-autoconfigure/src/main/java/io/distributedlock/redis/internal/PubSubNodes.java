@@ -7,8 +7,8 @@ import io.distributedlock.InternalApi;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 
 /**
- * Connections to every node that may publish messages. They reconnect and subscribe again
- * by themselves.
+ * Connections to every node that may publish messages. They reconnect by themselves, and
+ * then try once to subscribe again.
  *
  * @since 0.1.0
  * @hidden
