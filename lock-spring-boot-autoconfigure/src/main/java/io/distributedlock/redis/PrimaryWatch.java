@@ -153,7 +153,13 @@ final class PrimaryWatch {
 	}
 
 	private void choose() {
-		RedisURI chosen = this.source.choose(this.current, reports());
+		List<Report> reports = reports();
+		RedisURI chosen = this.source.choose(this.current, reports);
+		if (chosen != null && reports.stream().map(Report::node).noneMatch(chosen::equals)) {
+			// An address now leads to a server that knows less than an earlier one. If
+			// it is a load balancer, another connection may reach a better server.
+			outdateConnections();
+		}
 		if (chosen != null && !chosen.equals(this.current)) {
 			follow(chosen);
 		}

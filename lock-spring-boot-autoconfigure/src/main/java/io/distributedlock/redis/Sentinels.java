@@ -23,6 +23,11 @@ import org.springframework.data.redis.connection.RedisSentinelConfiguration;
  * among the Sentinels, so one that has missed a failover does no harm. If the user may
  * not read epochs, the majority decides.
  * <p>
+ * The highest epoch is remembered, or an outdated Sentinel would lead back to the former
+ * primary as soon as it is the only one that replies. But Sentinels that are set up anew
+ * begin with epoch 0. So a lower epoch counts once most Sentinels reply, and none has
+ * named the higher one for a while.
+ * <p>
  * A Sentinel names the new primary as soon as it is promoted, but the one that leads the
  * failover publishes {@code +switch-master} only after it has reconfigured the replicas.
  * Polling also needs no permission for a channel, and cannot miss a message.
@@ -38,6 +43,11 @@ final class Sentinels implements PrimarySource {
 	private final RedisSentinelConfiguration configuration;
 
 	private final RedisUris uris;
+
+	/**
+	 * The report behind the last choice.
+	 */
+	private @Nullable Report decisive;
 
 	Sentinels(RedisSentinelConfiguration configuration, RedisUris uris) {
 		this.configuration = configuration;
@@ -77,12 +87,23 @@ final class Sentinels implements PrimarySource {
 	@Override
 	public @Nullable RedisURI choose(@Nullable RedisURI current, List<Report> reports) {
 		List<Report> recent = reports.stream().filter((report) -> !report.lags(reports, MAX_LAG)).toList();
-		return recent.stream()
+		Report best = recent.stream()
 			.max(Comparator.comparingLong(Report::version)
 				.thenComparingLong((report) -> recent.stream().map(Report::node).filter(report.node()::equals).count())
 				.thenComparing((report) -> report.node().equals(current)))
-			.map(Report::node)
 			.orElse(null);
+		if (best == null) {
+			return null;
+		}
+		Report earlier = this.decisive;
+		if (earlier != null && best.version() < earlier.version()) {
+			boolean setUpAnew = 2 * recent.size() > reports.size() && earlier.lags(recent, MAX_LAG);
+			if (!setUpAnew) {
+				return earlier.node();
+			}
+		}
+		this.decisive = best;
+		return best.node();
 	}
 
 }

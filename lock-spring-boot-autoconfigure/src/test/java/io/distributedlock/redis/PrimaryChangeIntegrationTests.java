@@ -5,7 +5,9 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 
 import io.distributedlock.LockLease;
@@ -20,7 +22,9 @@ import io.distributedlock.testsupport.RedisClusterProcess;
 import io.distributedlock.testsupport.RedisSentinelProcess;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.ReplicatedRedis;
+import io.lettuce.core.internal.HostAndPort;
 import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.MappingSocketAddressResolver;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
@@ -104,6 +108,51 @@ class PrimaryChangeIntegrationTests {
 	}
 
 	@Test
+	void subscriptionLeavesAPrimaryThatVanishesBeforeItHasReplied() {
+		ReplicatedRedis redis = ReplicatedRedis.start();
+		this.cleanup.push(redis::close);
+		FaultProxy network = proxy(redis.master());
+		CountDownLatch subscribing = new CountDownLatch(1);
+		network.dropRequestWhen((request) -> {
+			if (request.startsWith("SUBSCRIBE")) {
+				subscribing.countDown();
+				return true;
+			}
+			return false;
+		});
+		LockTemplate locks = start(TestStores.masterReplica(redis), network, redis.master());
+		LockLease held = locks.acquire(SPEC);
+		await().until(() -> subscribing.getCount() == 0 && redis.replica().cli("GET", "lock:{k}") != null);
+		network.vanish();
+		redis.master().kill();
+		redis.replica().cli("REPLICAOF", "NO", "ONE");
+		assertFollowed(locks, held, redis.replica());
+	}
+
+	@Test
+	void locksStayWithTheNewPrimaryWhenOneAddressLeadsToAnOutdatedSentinel() {
+		RedisSentinelProcess redis = RedisSentinelProcess.start(1);
+		this.cleanup.push(redis::close);
+		// It stays at the first epoch, and names a primary that accepts writes
+		RedisSentinelProcess outdated = RedisSentinelProcess.start(1);
+		this.cleanup.push(outdated::close);
+		RedisServerProcess sentinel = redis.sentinels().get(0);
+		AtomicInteger connections = new AtomicInteger();
+		ClientResources balancer = ClientResources.builder()
+			.socketAddressResolver(MappingSocketAddressResolver.create(
+					(HostAndPort server) -> (server.getPort() == sentinel.port() && connections.incrementAndGet() == 2)
+							? HostAndPort.of(sentinel.host(), outdated.sentinels().get(0).port()) : server))
+			.build();
+		LockTemplate locks = start(TestStores.sentinel(redis), balancer);
+		LockLease held = replicatedLock(locks, redis.master(), redis.replica());
+		await().ignoreExceptions()
+			.until(() -> "OK".equals(sentinel.cli("SENTINEL", "FAILOVER", RedisSentinelProcess.MASTER_NAME)));
+		await().until(() -> connections.get() > 2);
+		assertFollowed(locks, held, redis.replica());
+		assertThat(outdated.master().commandCalls()).doesNotContainKeys("hello", "eval", "evalsha");
+	}
+
+	@Test
 	void releaseThatOnlyTheOldPrimaryHasSeenIsRepeatedOnTheNewOne() {
 		ReplicatedRedis redis = ReplicatedRedis.start();
 		this.cleanup.push(redis::close);
@@ -172,7 +221,10 @@ class PrimaryChangeIntegrationTests {
 	}
 
 	private LockTemplate start(RedisConfiguration redis, FaultProxy network, RedisServerProcess primary) {
-		ClientResources resources = TestStores.through(network, primary);
+		return start(redis, TestStores.through(network, primary));
+	}
+
+	private LockTemplate start(RedisConfiguration redis, ClientResources resources) {
 		this.cleanup.push(() -> resources.shutdown(0, 5, TimeUnit.SECONDS).awaitUninterruptibly());
 		TestStores stores = new TestStores();
 		this.cleanup.push(stores::close);
