@@ -22,15 +22,16 @@ import org.springframework.aot.hint.annotation.Reflective;
  * ones. An annotation on a method replaces that of the type. The annotation can be used
  * as a meta-annotation with {@code @AliasFor}, and it can be repeated.
  * <p>
- * Several locks on one method are always taken in the alphabetical order of their whole
- * keys, so that two methods cannot deadlock. A waiter keeps the earlier locks, so waiters
- * for a later lock can use up the {@link #permits() permits} of an earlier one. A call
- * may have up to 100,000 keys. Each needs 2 to 3 KB of heap, and a call whose keys cannot
- * fit into the heap is refused. A call with many keys can time out if another caller
- * locks the same keys one after the other, because it may have to wait for that caller
- * again at each key. If a lock without renewal runs out while the call waits for its
- * other locks, it is taken again before the method starts. In a reactive transaction that
- * is impossible, and the call fails.
+ * Several locks on one method are always taken in the {@code String} order of their whole
+ * keys, in which {@code Z} precedes {@code a}, so that two methods cannot deadlock. A
+ * waiter keeps the earlier locks, so waiters for a later lock can use up the
+ * {@link #permits() permits} of an earlier one. A call may have up to 100,000 keys. Each
+ * needs about 0.75 KB of heap, or 1.5 KB in an asynchronous call, and another 1.2 KB if
+ * it is observed. A call whose keys cannot fit into the heap is refused. A call with many
+ * keys can time out if another caller locks the same keys one after the other, because it
+ * may have to wait for that caller again at each key. If a lock without renewal runs out
+ * while the call waits for its other locks, it is taken again before the method starts.
+ * In a reactive transaction that is impossible, and the call fails.
  * <p>
  * A method that returns a future or a publisher (of Reactor, RxJava, or another type that
  * Spring adapts) holds the lock until the future or publisher has ended. A suspending

@@ -47,7 +47,9 @@ import org.springframework.core.annotation.AliasFor;
  * <ul>
  * <li>A {@code Trigger} must give the same times on all instances. With Spring's
  * {@code PeriodicTrigger}, every instance runs the job, so give the task a fixed delay or
- * rate instead.
+ * rate instead. The library warns of that trigger when it first calls the job, unless the
+ * job has no record, or its {@link #minHold()} covers at least three quarters of the
+ * period.
  * <li>If several tasks in the registrar are lambdas of one class, an instance reports
  * their job as overdue only after it has seen the task call that job.
  * <li>If a job with a {@code Trigger} of the application hangs, it is reported as overdue
