@@ -16,11 +16,17 @@ public final class RecipesDocument {
 	}
 
 	public static String read() {
+		return read("recipes.md", "reference/spring-batch.md", "migration.md", "reference/migration-tables.md",
+				"getting-started.md", "advice-order.md", "listeners.md", "reference/listener-setups.md");
+	}
+
+	static String read(String... pages) {
 		try {
-			return Files.readString(DOCS.resolve("recipes.md")) + Files.readString(DOCS.resolve("migration.md"))
-					+ Files.readString(DOCS.resolve("getting-started.md"))
-					+ Files.readString(DOCS.resolve("advice-order.md"))
-					+ Files.readString(DOCS.resolve("listeners.md"));
+			StringBuilder text = new StringBuilder();
+			for (String page : pages) {
+				text.append(Files.readString(DOCS.resolve(page)));
+			}
+			return text.toString();
 		}
 		catch (IOException ex) {
 			throw new UncheckedIOException(ex);

@@ -43,8 +43,8 @@ class RecipesDocumentTests {
 
 	@Test
 	void settingsOfListenersAreThoseOfTheTests() throws IOException {
-		String page = Files.readString(RecipesDocument.DOCS.resolve("listeners.md"));
-		assertThat(YAML.matcher(page).results().map((code) -> withoutSpace(code.group(1)))).isNotEmpty()
+		String pages = RecipesDocument.read("listeners.md", "reference/listener-setups.md");
+		assertThat(YAML.matcher(pages).results().map((code) -> withoutSpace(code.group(1)))).isNotEmpty()
 			.isSubsetOf(sources(".yml"));
 	}
 

@@ -149,10 +149,10 @@ class MigrationIntegrationTests {
 
 	@Test
 	void noTableCopiesAnExpiry() throws IOException {
-		assertThat(Files.readAllLines(RecipesDocument.DOCS.resolve("migration.md")))
+		assertThat(Files.readAllLines(RecipesDocument.DOCS.resolve("reference/migration-tables.md")))
 			.filteredOn((line) -> line.matches("\\| `(lockAtMostFor|tryLock|expire|leaseTime).*"))
 			.hasSize(5)
-			.allSatisfy((row) -> assertThat(row).contains("(#do-not-copy-the-expiry)"));
+			.allSatisfy((row) -> assertThat(row).contains("(../migration.md#do-not-copy-the-expiry)"));
 	}
 
 	private static void together(Runnable one, Runnable other) {
