@@ -20,6 +20,17 @@ import org.springframework.jdbc.datasource.init.ScriptUtils;
 /**
  * Runs the SQL statements on the table {@code distributed_lock_fence} of one data source.
  * They announce a holder, check it before a commit, and delete unused rows.
+ * <p>
+ * A data source that parses SQL, such as Druid with its {@code wall} filter, may reject
+ * the statement that deletes unused rows. A plainer one is then sent, for which
+ * PostgreSQL may read the whole table. On H2, that filter rejects other statements of the
+ * fence, too, so fenced calls fail.
+ * <p>
+ * Unused rows cannot be deleted at all behind ShardingSphere on PostgreSQL, or without
+ * the right to delete. Calls then succeed and commits are checked, but the table grows,
+ * and a warning gives the cause and a statement that deletes the rows. If the pool closes
+ * the connection, as Druid does on MySQL without that right, a request that holds it
+ * through open-in-view still fails.
  */
 final class FenceTable {
 

@@ -19,6 +19,15 @@ import org.springframework.jdbc.datasource.ConnectionHolder;
  * Begins and ends the database transaction around the reloads of one session. Not every
  * pool resets a connection, so none may return to its pool with a changed auto-commit, or
  * with a transaction that a reload has begun.
+ * <p>
+ * On a connection with auto-commit, the transaction adds three calls: {@code
+ * setAutoCommit(false)}, {@code commit()} or on PostgreSQL {@code rollback()}, and {@code
+ * setAutoCommit(true)}. On MariaDB and MySQL, each can take a round trip, and in a {@code
+ * SERIALIZABLE} pool the reload waits for uncommitted writers.
+ * <p>
+ * In a pool without auto-commit, a reload that has borrowed a connection rolls back
+ * before it returns it. On a connection that the request already holds, the transaction
+ * stays open until the next commit, as after any read.
  */
 final class ReloadTransaction {
 

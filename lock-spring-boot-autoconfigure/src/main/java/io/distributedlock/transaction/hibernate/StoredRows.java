@@ -30,8 +30,38 @@ import org.springframework.jdbc.core.PreparedStatementCallback;
 
 /**
  * Reads rows for a comparison, without touching the entities of a session. It loads them
- * into a second session on the same connection, so every mapping works as it does for the
+ * into a second session on the same connection, so mappings work as they do for the
  * application.
+ * <p>
+ * The second session can fail a locked call with the following mappings. Such an
+ * application must set {@code distributed-lock.transaction.reload-entities=false}, and
+ * load entities only inside their locks.
+ * <ul>
+ * <li>A filter has {@code autoEnabled = true}, and the application sets its parameter
+ * instead of giving it a resolver. The second session lacks the parameter.
+ * <li>A {@code PostLoad} callback needs the real object of an eager association, for
+ * example to cast it. The callback also runs on the copies in the second session, where
+ * that association can be a proxy.
+ * <li>A lazy or {@code Any} association leads to a class whose no-argument constructor is
+ * private. The second session needs a proxy of that class.
+ * </ul>
+ * <p>
+ * The locking read of the {@link LostUpdateGuard} has further limits. None of them
+ * applies to an entity that is loaded only inside its lock, in a transaction that begins
+ * there.
+ * <ul>
+ * <li>If an eager association leads to a class whose no-argument constructor is private,
+ * the read includes the entity's eager associations. On MariaDB and MySQL, that can lock
+ * their rows and cause a deadlock, even if the association is null.
+ * <li>The tables of an entity are locked one by one, with one more query for each, on
+ * PostgreSQL, on H2 with Hibernate 7, and with any other dialect that cannot lock an
+ * outer join, such as CockroachDB's. That fails for a view that cannot be locked, or
+ * without the right to update, unless all columns of that table have {@code updatable =
+ * false}. Hibernate ignores changes to such columns, so this suits only a table that the
+ * application never changes.
+ * <li>On PostgreSQL, Druid's {@code wall} filter rejects {@code for no key update}, so
+ * the write fails.
+ * </ul>
  */
 final class StoredRows implements AutoCloseable {
 

@@ -24,6 +24,11 @@ import org.springframework.util.function.SingletonSupplier;
  * it back. Any other difference from the row means nothing, because it may come from a
  * bulk update or a trigger. For that reason, the entity does not simply count as old,
  * which would change correct programs that have no tenants.
+ * <p>
+ * The check asks the connection for its schema at the reload of an entity from an earlier
+ * transaction, and again when locked code finds that entity. On PostgreSQL, Oracle and
+ * SQL Server, that takes a query each time. If the reload has brought new values, the
+ * first find or write also reads the row again.
  */
 final class UnconfirmedReload {
 
