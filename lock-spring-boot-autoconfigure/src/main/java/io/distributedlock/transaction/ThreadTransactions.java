@@ -80,18 +80,6 @@ public final class ThreadTransactions
 	private final LazyFenceRegistry fences;
 
 	/**
-	 * Create an instance that may take back idle connections.
-	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
-	 * @param settings what to do about data that a thread has read before a lock
-	 * @param fenceSettings the settings of fenced locks
-	 * @param beans has the transaction managers and entity manager factories, if any
-	 */
-	public ThreadTransactions(OwnTransactions ownTransactions, StaleReadSettings settings, FenceSettings fenceSettings,
-			ListableBeanFactory beans) {
-		this(ownTransactions, settings, fenceSettings, true, beans);
-	}
-
-	/**
 	 * Create an instance.
 	 * @param ownTransactions recognizes methods that suspend the surrounding transaction
 	 * @param settings what to do about data that a thread has read before a lock
