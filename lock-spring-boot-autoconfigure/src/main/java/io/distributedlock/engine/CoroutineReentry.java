@@ -1,13 +1,14 @@
 package io.distributedlock.engine;
 
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 
 import io.distributedlock.LockException;
 import io.distributedlock.LockedSection.Origin;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
-import org.springframework.core.KotlinDetector;
+import org.springframework.util.ClassUtils;
 
 /**
  * Warns once if a Kotlin coroutine re-enters a lease that a caller releases on its own.
@@ -18,6 +19,18 @@ final class CoroutineReentry {
 
 	private static final Log logger = LogFactory.getLog(CoroutineReentry.class);
 
+	private static final boolean COROUTINES_PRESENT = ClassUtils.isPresent("kotlinx.coroutines.Job",
+			CoroutineReentry.class.getClassLoader());
+
+	private static final int ALWAYS_SAMPLED = 1000;
+
+	/**
+	 * A prime, so that the samples do not always hit the same step of a loop.
+	 */
+	private static final int SAMPLE_INTERVAL = 101;
+
+	private final AtomicLong reentries = new AtomicLong();
+
 	private final AtomicBoolean warned = new AtomicBoolean();
 
 	/**
@@ -25,9 +38,9 @@ final class CoroutineReentry {
 	 */
 	void check(HeldLease lease) {
 		// An annotated method and the action of execute cannot suspend while their lock
-		// belongs to a thread. The stack is read last, because that is slow
-		if (lease.origin() != Origin.SCOPED && KotlinDetector.isKotlinPresent() && !this.warned.get() && isInCoroutine()
-				&& this.warned.compareAndSet(false, true)) {
+		// belongs to a thread
+		if (lease.origin() != Origin.SCOPED && COROUTINES_PRESENT && !this.warned.get() && isSampled()
+				&& isInCoroutine() && this.warned.compareAndSet(false, true)) {
 			logger.warn(("A coroutine has re-entered lock '%s', which belongs to its thread '%s'. If the code that "
 					+ "acquired the lock is suspended, two coroutines now run under it at the same time. Use "
 					+ "executeAndAwait instead of acquire in a coroutine, or withLock if the code never suspends. "
@@ -35,6 +48,15 @@ final class CoroutineReentry {
 				.formatted(LockException.printable(lease.key()),
 						LockException.printable(Thread.currentThread().getName())));
 		}
+	}
+
+	/**
+	 * Reading the stack takes far longer than a re-entry, so an application that
+	 * re-enters often pays for it only now and then.
+	 */
+	private boolean isSampled() {
+		long count = this.reentries.incrementAndGet();
+		return count <= ALWAYS_SAMPLED || count % SAMPLE_INTERVAL == 0;
 	}
 
 	private static boolean isInCoroutine() {

@@ -32,6 +32,9 @@ private val reactorContextPresent = isPresent("kotlinx.coroutines.reactor.Reacto
  * The lock is released when the action has ended, also after a cancellation. A failed release never hides the result
  * or the exception of the action. A coroutine that the action launches in an outer scope runs without the lock.
  *
+ * Put blocking calls in `withContext(Dispatchers.IO)`. With `Dispatchers.Unconfined`, as in a suspending controller,
+ * the action otherwise occupies one of the few threads that resume the callers of all locks.
+ *
  * The lease belongs to no thread, like that of [LockOperations.acquireAsync]:
  * - It is not reentrant. A nested call for the same key waits like any other caller, so for an exclusive lock it fails
  *   when its wait time is over.

@@ -89,6 +89,12 @@ class BlockingCallsTests {
 	}
 
 	@Test
+	fun soIsOneAfterManyHarmlessReentries() {
+		locks.acquire(lock).use { repeat(1500) { locks.withLock(lock) { } } }
+		assertOneWarning(coroutines = 200) { locks.acquire(lock).use { yield() } }
+	}
+
+	@Test
 	fun reentryThatCannotFollowASuspensionIsNotReported() {
 		locks.acquire(lock).use { locks.withLock(lock) { } }
 		runBlocking {
@@ -98,8 +104,11 @@ class BlockingCallsTests {
 		assertThat(log.warnings()).isEmpty()
 	}
 
-	private fun assertOneWarning(suspendUnderLock: suspend () -> Unit) {
-		runBlocking { repeat(3) { launch { suspendUnderLock() } } }
+	private fun assertOneWarning(
+		coroutines: Int = 3,
+		suspendUnderLock: suspend () -> Unit,
+	) {
+		runBlocking { repeat(coroutines) { launch { suspendUnderLock() } } }
 		assertThat(log.warnings()).singleElement().asString().contains("re-entered lock 'wallet::1'", "executeAndAwait")
 	}
 }
