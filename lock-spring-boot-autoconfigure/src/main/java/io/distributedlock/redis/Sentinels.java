@@ -23,10 +23,10 @@ import org.springframework.data.redis.connection.RedisSentinelConfiguration;
  * among the Sentinels, so one that has missed a failover does no harm. If the user may
  * not read epochs, the majority decides.
  * <p>
- * The highest epoch is remembered, or an outdated Sentinel would lead back to the former
- * primary as soon as it is the only one that replies. But Sentinels that are set up anew
- * begin with epoch 0. So a lower epoch counts once most Sentinels reply, and none has
- * named the higher one for a while.
+ * The highest epoch is remembered for a moment, because an address that balances several
+ * Sentinels may lead to an outdated one. It is not remembered for longer: Sentinels that
+ * are rebuilt begin with epoch 0, and an instance that ignored them would use another
+ * primary than the instances that start later.
  * <p>
  * A Sentinel names the new primary as soon as it is promoted, but the one that leads the
  * failover publishes {@code +switch-master} only after it has reconfigured the replicas.
@@ -96,11 +96,8 @@ final class Sentinels implements PrimarySource {
 			return null;
 		}
 		Report earlier = this.decisive;
-		if (earlier != null && best.version() < earlier.version()) {
-			boolean setUpAnew = 2 * recent.size() > reports.size() && earlier.lags(recent, MAX_LAG);
-			if (!setUpAnew) {
-				return earlier.node();
-			}
+		if (earlier != null && best.version() < earlier.version() && !earlier.lags(recent, MAX_LAG)) {
+			return earlier.node();
 		}
 		this.decisive = best;
 		return best.node();

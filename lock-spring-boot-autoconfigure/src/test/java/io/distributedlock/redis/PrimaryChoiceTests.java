@@ -32,28 +32,19 @@ class PrimaryChoiceTests {
 	private final StaticNodes nodes = new StaticNodes(List.of(A, B));
 
 	@Test
-	void sentinelWithTheHighestEpochDecides() {
+	void sentinelWithTheHighestEpochDecidesWhileItReplies() {
 		assertThat(this.sentinels.choose(A, List.of(primary(A, 1, 0), primary(A, 1, 0), primary(B, 2, 0))))
 			.isEqualTo(B);
+		assertThat(this.sentinels.choose(B, List.of(primary(B, 2, 0), primary(A, 0, 4)))).isEqualTo(A);
 	}
 
 	@Test
-	void outdatedSentinelDoesNotLeadBackWhileMostAreSilent() {
-		assertThat(this.sentinels.choose(A, List.of(primary(B, 2, 0), primary(B, 2, 0), primary(A, 1, 0))))
-			.isEqualTo(B);
-		assertThat(this.sentinels.choose(B, List.of(primary(B, 2, 0), primary(B, 2, 0), primary(A, 1, 600))))
-			.isEqualTo(B);
-		assertThat(this.sentinels.choose(B, List.of(primary(B, 2, 0), primary(B, 2, 0), primary(A, 3, 601))))
-			.isEqualTo(A);
-	}
-
-	@Test
-	void lowerEpochCountsWhenMostSentinelsHaveBeenSetUpAnew() {
+	void oneRebuiltSentinelOfThreeIsFollowedThroughItsNextFailover() {
 		assertThat(this.sentinels.choose(A, List.of(primary(B, 2, 0), primary(B, 2, 0), primary(B, 2, 0))))
 			.isEqualTo(B);
-		assertThat(this.sentinels.choose(B, List.of(primary(B, 2, 0), primary(A, 0, 4), primary(A, 0, 4))))
+		assertThat(this.sentinels.choose(B, List.of(primary(A, 0, 4), primary(B, 2, 0), primary(B, 2, 0))))
 			.isEqualTo(A);
-		assertThat(this.sentinels.choose(A, List.of(primary(B, 2, 0), primary(B, 1, 5), primary(A, 0, 5))))
+		assertThat(this.sentinels.choose(A, List.of(primary(B, 1, 5), primary(B, 2, 0), primary(B, 2, 0))))
 			.isEqualTo(B);
 	}
 
