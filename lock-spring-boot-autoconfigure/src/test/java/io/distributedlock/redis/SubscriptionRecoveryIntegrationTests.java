@@ -19,6 +19,7 @@ import io.distributedlock.redis.redlock.RedlockSettings;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.testsupport.FaultProxy;
+import io.distributedlock.testsupport.OwnLog;
 import io.distributedlock.testsupport.RedisClusterProcess;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.lettuce.core.ClientOptions;
@@ -95,6 +96,19 @@ class SubscriptionRecoveryIntegrationTests {
 				new RedlockSettings("lock:", null, Duration.ofSeconds(5), Duration.ofSeconds(30), true,
 						Duration.ofSeconds(60), Duration.ofMillis(500))));
 		assertRecoveryFromARefusal(nodes.get(1), nodes.size());
+	}
+
+	@Test
+	void permissionThatIsRevokedLaterIsReported() {
+		try (OwnLog log = new OwnLog()) {
+			RedisServerProcess redis = server();
+			listen(this.stores.store(TestStores.standalone(redis)));
+			assertRecoveryFromARefusal(redis, 1);
+			assertThat(log.warnings()).filteredOn((warning) -> warning.startsWith("Waiters poll"))
+				.singleElement()
+				.asString()
+				.contains("Allow the Redis user to SUBSCRIBE");
+		}
 	}
 
 	@Test

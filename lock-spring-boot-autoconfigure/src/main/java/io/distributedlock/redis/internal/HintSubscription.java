@@ -92,6 +92,8 @@ public final class HintSubscription {
 
 	private volatile boolean retriesAttempts;
 
+	private final AtomicBoolean permissionReported = new AtomicBoolean();
+
 	private volatile @Nullable Supplier<CompletionStage<?>> publisher;
 
 	/**
@@ -326,6 +328,12 @@ public final class HintSubscription {
 			}
 		}
 		else if (this.state.compareAndSet(State.OPENING, State.FORBIDDEN)) {
+			warnOfMissingPermission(cause);
+		}
+	}
+
+	private void warnOfMissingPermission(Throwable cause) {
+		if (this.permissionReported.compareAndSet(false, true)) {
 			// Advise the pattern of all channels, because the name of this one changes
 			// with each start, and scripts publish to those of other instances
 			String allChannels = this.channel.replaceFirst("^(.*(?:grants|hints):).*", "$1*");
@@ -380,6 +388,9 @@ public final class HintSubscription {
 		connection.async().subscribe(this.channel).whenComplete((ignored, failure) -> {
 			// A connection that was lost again is confirmed when it is back
 			if (failure != null && connection.isOpen() && this.subscribed.remove(connection)) {
+				if (RedisErrors.isForbidden(failure)) {
+					warnOfMissingPermission(failure);
+				}
 				retryLater();
 			}
 		});
