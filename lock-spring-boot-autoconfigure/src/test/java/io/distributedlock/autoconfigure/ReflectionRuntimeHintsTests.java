@@ -46,8 +46,8 @@ class ReflectionRuntimeHintsTests {
 	@Test
 	void everyClassThatTheCodeLooksUpByNameIsListed() throws IOException {
 		List<Path> sources;
-		try (Stream<Path> files = Files.walk(Path.of("src/main/java"))) {
-			sources = files.filter(Files::isRegularFile)
+		try (Stream<Path> files = Files.walk(Path.of("src/main"))) {
+			sources = files.filter((file) -> file.toString().matches(".*\\.(java|kt)"))
 				.filter((file) -> !file.getParent().endsWith("autoconfigure")
 						&& !file.toString().endsWith("RuntimeHints.java"))
 				.toList();
