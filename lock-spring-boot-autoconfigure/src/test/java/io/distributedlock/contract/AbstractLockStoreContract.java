@@ -415,7 +415,11 @@ public abstract class AbstractLockStoreContract extends AbstractStartedStore {
 		enqueue("c");
 		keep("a", SHORT);
 		awaitEndOf("a");
-		assertThat(await(this.store.acquire(queued("b"), true))).isInstanceOf(Granted.class);
+		AcquireReply reply = await(this.store.acquire(queued("b"), true));
+		// If the store has told the waiter already, its request may be under way, too.
+		// Redlock grants the lock only to the first of the two
+		assertThat((reply instanceof Granted granted) ? granted.fencingToken() : this.grants.await(owner("b")))
+			.isPositive();
 		assertThat(this.grants.owners()).doesNotContain(owner("c"));
 	}
 
