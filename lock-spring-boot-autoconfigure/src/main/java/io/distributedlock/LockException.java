@@ -1,7 +1,6 @@
 package io.distributedlock;
 
-import java.util.regex.Pattern;
-
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,9 +13,6 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class LockException extends RuntimeException {
 
-	private static final Pattern NOT_PRINTABLE = Pattern
-		.compile("[\\p{Cntrl}\\u0085\\u2028\\u2029\\u061c\\u200e\\u200f\\u202a-\\u202e\\u2066-\\u2069]");
-
 	LockException(String message, @Nullable Throwable cause) {
 		super(printable(message), cause);
 	}
@@ -28,7 +24,7 @@ public abstract class LockException extends RuntimeException {
 	 * direction marks
 	 */
 	public static String printable(String text) {
-		return NOT_PRINTABLE.matcher(text).replaceAll("?");
+		return PrintableLog.printable(text);
 	}
 
 }

@@ -2,9 +2,8 @@ package io.distributedlock;
 
 import java.util.List;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Warns once of each lock definition that works, but probably not as intended. The
@@ -16,7 +15,7 @@ import org.apache.commons.logging.LogFactory;
 @InternalApi
 public final class LockWarnings {
 
-	private static final Log logger = LogFactory.getLog(LockWarnings.class);
+	private static final PrintableLog logger = PrintableLog.of(LockWarnings.class);
 
 	private static final int MAX_WARNINGS = 1000;
 

@@ -3,8 +3,7 @@ package io.distributedlock.autoconfigure;
 import java.util.List;
 import java.util.stream.Stream;
 
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -26,7 +25,7 @@ import org.springframework.beans.factory.support.BeanDefinitionRegistry;
 final class AdapterPostProcessor
 		implements BeanFactoryPostProcessor, SmartInitializingSingleton, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(AdapterPostProcessor.class);
+	private static final PrintableLog logger = PrintableLog.of(AdapterPostProcessor.class);
 
 	private List<Rivalry> rivalries = List.of();
 

@@ -16,8 +16,7 @@ import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -40,7 +39,7 @@ import org.springframework.web.method.annotation.ExceptionHandlerMethodResolver;
  */
 final class CatchAllHandlerCheck implements SmartInitializingSingleton, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(CatchAllHandlerCheck.class);
+	private static final PrintableLog logger = PrintableLog.of(CatchAllHandlerCheck.class);
 
 	private static final List<Class<? extends LockException>> EXCEPTIONS = List.of(LockNotAcquiredException.class,
 			DuplicateCallException.class, LockStoreUnavailableException.class);

@@ -9,10 +9,9 @@ import io.distributedlock.engine.LockListener;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.event.LockEventPublisher;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.overload.ThreadGuard;
 import io.distributedlock.store.LockStore;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.ObjectProvider;
@@ -144,7 +143,7 @@ public final class DistributedLockAutoConfiguration implements AopInfrastructure
 	@Conditional(PropertyCondition.Disabled.class)
 	static class DisabledConfiguration {
 
-		private static final Log logger = LogFactory.getLog(DistributedLockAutoConfiguration.class);
+		private static final PrintableLog logger = PrintableLog.of(DistributedLockAutoConfiguration.class);
 
 		DisabledConfiguration() {
 			logger.warn("Methods with @DistributedLock run WITHOUT a lock because 'distributed-lock.enabled' is false");

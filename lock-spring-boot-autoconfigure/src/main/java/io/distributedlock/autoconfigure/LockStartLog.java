@@ -6,9 +6,8 @@ import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.LockStore;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.context.ApplicationContext;
@@ -22,7 +21,7 @@ import org.springframework.format.datetime.standard.DurationFormatterUtils;
  */
 final class LockStartLog implements ApplicationListener<ContextRefreshedEvent>, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(LockStartLog.class);
+	private static final PrintableLog logger = PrintableLog.of(LockStartLog.class);
 
 	private static final Executor LATER = LockTimer.SHARED.after(TimeUnit.SECONDS.toNanos(2));
 

@@ -4,13 +4,12 @@ import java.time.Duration;
 
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.autoconfigure.RedisConnectionSelector.Selection;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.redis.RedisLockStore;
 import io.distributedlock.redis.RequiredReplicas;
 import io.distributedlock.store.LockStore;
 import io.lettuce.core.RedisClient;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -43,7 +42,7 @@ final class LockStoreConfigurations {
 	@Conditional(PropertyCondition.MemoryStore.class)
 	static class Memory {
 
-		private static final Log logger = LogFactory.getLog(MemoryLockStore.class);
+		private static final PrintableLog logger = PrintableLog.of(MemoryLockStore.class);
 
 		@Bean(BEAN_NAME)
 		@Lazy

@@ -12,8 +12,7 @@ import java.util.stream.Stream;
 
 import io.distributedlock.LockException;
 import io.distributedlock.LockWarnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 import org.springframework.boot.context.properties.bind.BindContext;
 import org.springframework.boot.context.properties.bind.BindHandler;
@@ -36,7 +35,7 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
  */
 final class PropertyWarnings {
 
-	private static final Log logger = LogFactory.getLog(PropertyWarnings.class);
+	private static final PrintableLog logger = PrintableLog.of(PropertyWarnings.class);
 
 	private static final String PREFIX = PropertyNames.letters(PropertyValues.PREFIX);
 
@@ -107,8 +106,8 @@ final class PropertyWarnings {
 		}
 		for (String written : enumerable.getPropertyNames()) {
 			if (isForLocks(written) && !isKnown(written, source)) {
-				logger.warn("Unknown property '%s' has no effect. %s It is set in: %s"
-					.formatted(LockException.printable(written), advise(written, source), source.getName()));
+				logger.warn("Unknown property '%s' has no effect. %s It is set in: %s".formatted(written,
+						advise(written, source), source.getName()));
 			}
 		}
 	}

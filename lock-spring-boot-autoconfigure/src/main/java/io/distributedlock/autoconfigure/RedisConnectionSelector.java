@@ -6,9 +6,8 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 import io.distributedlock.InvalidLockStoreException;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.redis.RedisConnectionSettings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
@@ -37,7 +36,7 @@ final class RedisConnectionSelector {
 	private static final String NEW_BEAN = " If that bean is only for locks, give it '@Bean(defaultCandidate = false)', "
 			+ "or the application may keep its own data there, too.";
 
-	private static final Log logger = LogFactory.getLog(RedisConnectionSelector.class);
+	private static final PrintableLog logger = PrintableLog.of(RedisConnectionSelector.class);
 
 	private final ConfigurableListableBeanFactory beanFactory;
 

@@ -5,9 +5,8 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 import io.distributedlock.boot3.Boot3;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.memory.MemoryLockStore;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aot.AotDetector;
@@ -36,7 +35,7 @@ import org.springframework.util.ClassUtils;
  */
 final class RedisSideEffects implements BeanDefinitionRegistryPostProcessor, EnvironmentAware, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(RedisSideEffects.class);
+	private static final PrintableLog logger = PrintableLog.of(RedisSideEffects.class);
 
 	private static final String CACHE = "cacheManager";
 

@@ -5,8 +5,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionEvaluationReport;
@@ -19,7 +18,7 @@ import org.springframework.util.ClassUtils;
  */
 final class ReplacedBeans {
 
-	private static final Log logger = LogFactory.getLog(ReplacedBeans.class);
+	private static final PrintableLog logger = PrintableLog.of(ReplacedBeans.class);
 
 	/**
 	 * Spring Boot's message for a condition that has found beans of just one type. The

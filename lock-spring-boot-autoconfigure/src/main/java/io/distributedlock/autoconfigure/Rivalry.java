@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.annotation.Qualifier;
@@ -172,7 +172,7 @@ record Rivalry(ConfigurableListableBeanFactory beans, Adapter adapter, Class<?> 
 					&& condition.test(ClassUtils.getUserClass(type));
 		}
 		catch (RuntimeException | LinkageError ex) {
-			LogFactory.getLog(Rivalry.class).debug("The class of bean '%s' is not known".formatted(bean), ex);
+			PrintableLog.of(Rivalry.class).debug("The class of bean '%s' is not known".formatted(bean), ex);
 			return false;
 		}
 	}

@@ -9,14 +9,12 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
-import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.engine.PendingWrites;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.netty.util.concurrent.FastThreadLocalThread;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 import reactor.core.scheduler.Schedulers;
 
@@ -43,7 +41,7 @@ import org.springframework.util.ClassUtils;
  */
 final class CacheWrites implements PendingWrites {
 
-	private static final Log logger = LogFactory.getLog(CacheWrites.class);
+	private static final PrintableLog logger = PrintableLog.of(CacheWrites.class);
 
 	private static final boolean NETTY_PRESENT = ClassUtils.isPresent("io.netty.util.concurrent.FastThreadLocalThread",
 			CacheWrites.class.getClassLoader());
@@ -180,8 +178,7 @@ final class CacheWrites implements PendingWrites {
 		this.warnings.warn(logger,
 				("A write to cache '%s' was not confirmed while a lock was held: %s. The next holder may read an old "
 						+ "value. Check the Redis of the cache.")
-					.formatted(LockException.printable(write.cache()),
-							NestedExceptionUtils.getMostSpecificCause(failure)),
+					.formatted(write.cache(), NestedExceptionUtils.getMostSpecificCause(failure)),
 				"cache");
 	}
 

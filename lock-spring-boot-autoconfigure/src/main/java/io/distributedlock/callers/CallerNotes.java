@@ -19,6 +19,7 @@ import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.store.Note;
@@ -27,8 +28,6 @@ import io.distributedlock.watch.Holding;
 import io.distributedlock.watch.LockView;
 import io.distributedlock.watch.WaitWatcher;
 import io.distributedlock.watch.Waiting;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,7 +62,7 @@ public final class CallerNotes implements WaitWatcher {
 
 	private static final Duration TTL = Duration.ofSeconds(30);
 
-	private static final Log logger = LogFactory.getLog(CallerNotes.class);
+	private static final PrintableLog logger = PrintableLog.of(CallerNotes.class);
 
 	private final @Nullable NoteStore notes;
 

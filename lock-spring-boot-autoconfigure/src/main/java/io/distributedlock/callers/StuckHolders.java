@@ -8,14 +8,12 @@ import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockCaller;
-import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.watch.Holding;
 import io.distributedlock.watch.LockView;
 import io.distributedlock.watch.Waiting;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.util.StringUtils;
@@ -34,7 +32,7 @@ import org.springframework.util.StringUtils;
 @InternalApi
 public final class StuckHolders {
 
-	private static final Log logger = LogFactory.getLog(StuckHolders.class);
+	private static final PrintableLog logger = PrintableLog.of(StuckHolders.class);
 
 	private static final int MAX_REMEMBERED = 5000;
 
@@ -137,8 +135,7 @@ public final class StuckHolders {
 				("The holder of lock '%s' may be stuck: %s has held it for %d ms, and a caller has waited in vain.%s%s "
 						+ "If the holder does hang, you can release the lock by force with the endpoint 'locks', "
 						+ "which does not stop the holder.")
-					.formatted(LockException.printable(spec.key()), LockException.printable(who), held.toMillis(),
-							outlook, dump),
+					.formatted(spec.key(), who, held.toMillis(), outlook, dump),
 				(hasStack ? "stuck thread " : "stuck holder ") + spec.name(), thread);
 	}
 

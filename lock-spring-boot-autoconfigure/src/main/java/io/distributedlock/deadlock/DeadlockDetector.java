@@ -18,9 +18,8 @@ import java.util.stream.Stream;
 
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.NoteStore;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class DeadlockDetector {
 
-	private static final Log logger = LogFactory.getLog(DeadlockDetector.class);
+	private static final PrintableLog logger = PrintableLog.of(DeadlockDetector.class);
 
 	private static final long MIN_PAUSE = Duration.ofMillis(10).toNanos();
 

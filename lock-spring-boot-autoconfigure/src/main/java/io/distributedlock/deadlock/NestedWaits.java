@@ -17,6 +17,7 @@ import io.distributedlock.LockDeadlockException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.store.NoteStore;
 import io.distributedlock.store.NoteText;
@@ -24,8 +25,6 @@ import io.distributedlock.watch.Holding;
 import io.distributedlock.watch.LockView;
 import io.distributedlock.watch.WaitWatcher;
 import io.distributedlock.watch.Waiting;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public final class NestedWaits implements WaitWatcher {
 
-	private static final Log logger = LogFactory.getLog(NestedWaits.class);
+	private static final PrintableLog logger = PrintableLog.of(NestedWaits.class);
 
 	/**
 	 * The detector sees a wait only after this time. Most waits are shorter, so they cost

@@ -15,10 +15,9 @@ import java.util.stream.Collectors;
 
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Carries {@link Report reports} between instances. An instance writes a report under
@@ -36,7 +35,7 @@ final class ReportExchange {
 
 	static final Duration TTL = Duration.ofSeconds(3);
 
-	private static final Log logger = LogFactory.getLog(ReportExchange.class);
+	private static final PrintableLog logger = PrintableLog.of(ReportExchange.class);
 
 	/**
 	 * The prefix of the keys of reports. It cannot collide with the key of a lock,

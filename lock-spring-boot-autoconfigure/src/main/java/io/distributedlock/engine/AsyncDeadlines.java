@@ -6,9 +6,8 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Sweep;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * The deadlines of callers that do not block. The timer runs an action at each deadline,
@@ -17,7 +16,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class AsyncDeadlines {
 
-	private static final Log logger = LogFactory.getLog(AsyncDeadlines.class);
+	private static final PrintableLog logger = PrintableLog.of(AsyncDeadlines.class);
 
 	/**
 	 * The most actions that one run starts, so that a mass of time-outs does not keep the

@@ -9,12 +9,10 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
-import io.distributedlock.LockException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.LeaseRequest;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Repeats releases for which no caller waits any more: those of acquisitions that were
@@ -26,7 +24,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class BackgroundReleases {
 
-	private static final Log logger = LogFactory.getLog(BackgroundReleases.class);
+	private static final PrintableLog logger = PrintableLog.of(BackgroundReleases.class);
 
 	private static final int MAX_PENDING = 100_000;
 
@@ -139,8 +137,8 @@ final class BackgroundReleases {
 		boolean refused = !isTemporary(failure) && now - release.startedAt >= release.request.ttl().toNanos();
 		if (refused) {
 			this.services.warnings()
-				.warn(logger, "Gave up releasing lock '%s' in the background"
-					.formatted(LockException.printable(release.request.key())), "refused release", failure);
+				.warn(logger, "Gave up releasing lock '%s' in the background".formatted(release.request.key()),
+						"refused release", failure);
 		}
 		return refused;
 	}
@@ -186,7 +184,7 @@ final class BackgroundReleases {
 				.warn(logger,
 						("Not releasing lock '%s' in the background, as more than %d releases wait for the store. "
 								+ "It stays locked until its time runs out.")
-							.formatted(LockException.printable(oldest.request.key()), MAX_PENDING),
+							.formatted(oldest.request.key(), MAX_PENDING),
 						"dropped release");
 		}
 	}

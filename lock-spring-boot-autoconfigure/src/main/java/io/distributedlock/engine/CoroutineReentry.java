@@ -3,10 +3,8 @@ package io.distributedlock.engine;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
-import io.distributedlock.LockException;
 import io.distributedlock.LockedSection.Origin;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 import org.springframework.util.ClassUtils;
 
@@ -17,7 +15,7 @@ import org.springframework.util.ClassUtils;
  */
 final class CoroutineReentry {
 
-	private static final Log logger = LogFactory.getLog(CoroutineReentry.class);
+	private static final PrintableLog logger = PrintableLog.of(CoroutineReentry.class);
 
 	private static final boolean COROUTINES_PRESENT = ClassUtils.isPresent("kotlinx.coroutines.Job",
 			CoroutineReentry.class.getClassLoader());
@@ -45,8 +43,7 @@ final class CoroutineReentry {
 					+ "acquired the lock is suspended, two coroutines now run under it at the same time. Use "
 					+ "executeAndAwait instead of acquire in a coroutine, or withLock if the code never suspends. "
 					+ "This is reported once.")
-				.formatted(LockException.printable(lease.key()),
-						LockException.printable(Thread.currentThread().getName())));
+				.formatted(lease.key(), Thread.currentThread().getName()));
 		}
 	}
 

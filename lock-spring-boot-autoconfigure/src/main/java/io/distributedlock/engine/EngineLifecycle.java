@@ -16,11 +16,10 @@ import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.watch.LockView;
 import io.distributedlock.watch.WaitWatcher;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class EngineLifecycle {
 
 	// The logger has the name of the public class, whose level applications may have set
-	private static final Log logger = LogFactory.getLog(LockTemplate.class);
+	private static final PrintableLog logger = PrintableLog.of(LockTemplate.class);
 
 	/**
 	 * How long the start waits for the store. A JVM with little CPU needs some seconds

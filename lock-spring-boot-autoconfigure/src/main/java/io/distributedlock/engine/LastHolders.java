@@ -11,8 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 /**
  * Deals with the holders that are left when the engine stops. A lock is never released
@@ -21,7 +20,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class LastHolders {
 
-	private static final Log logger = LogFactory.getLog(LastHolders.class);
+	private static final PrintableLog logger = PrintableLog.of(LastHolders.class);
 
 	private static final long POLL_MILLIS = 20;
 

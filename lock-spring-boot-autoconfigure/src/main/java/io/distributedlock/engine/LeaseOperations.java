@@ -22,10 +22,9 @@ import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.TokenUse;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 final class LeaseOperations {
 
 	// Applications may have set the level of this logger
-	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.Leases");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.engine.Leases");
 
 	private static final CompletableFuture<Boolean> NOT_ASKED = CompletableFuture.completedFuture(true);
 

@@ -10,11 +10,10 @@ import java.util.function.Consumer;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.RenewReply;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseWatch {
 
-	private static final Log logger = LogFactory.getLog(LeaseWatch.class);
+	private static final PrintableLog logger = PrintableLog.of(LeaseWatch.class);
 
 	/**
 	 * The most leases in one renewal. A longer script would delay all other commands.

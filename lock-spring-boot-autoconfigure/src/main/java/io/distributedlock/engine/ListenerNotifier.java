@@ -9,9 +9,8 @@ import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.ReleaseOutcome;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 final class ListenerNotifier {
 
 	// Applications may have set the level of this logger
-	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.LockListeners");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.engine.LockListeners");
 
 	private final LockListener[] listeners;
 

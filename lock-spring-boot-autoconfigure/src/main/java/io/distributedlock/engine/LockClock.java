@@ -4,8 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 /**
  * The monotonic clock of the engine, by which all leases are counted. It may stand still
@@ -17,7 +16,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class LockClock {
 
-	private static final Log logger = LogFactory.getLog(LockClock.class);
+	private static final PrintableLog logger = PrintableLog.of(LockClock.class);
 
 	/**
 	 * By how much the clocks may drift apart without a gap. The time of day has a

@@ -21,6 +21,7 @@ import io.distributedlock.callers.StuckHolders;
 import io.distributedlock.deadlock.NestedWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.pool.PoolStalls;
 import io.distributedlock.pool.ThreadConnections;
@@ -29,8 +30,6 @@ import io.distributedlock.store.LockStore;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.watch.LockView;
 import io.distributedlock.watch.WaitWatcher;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LockEngine implements StoreListener {
 
-	private static final Log logger = LogFactory.getLog(LockEngine.class);
+	private static final PrintableLog logger = PrintableLog.of(LockEngine.class);
 
 	private final EngineServices services;
 

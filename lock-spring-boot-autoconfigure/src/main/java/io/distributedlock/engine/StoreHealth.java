@@ -10,8 +10,7 @@ import java.util.function.Supplier;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.LockTimer;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class StoreHealth {
 
-	private static final Log logger = LogFactory.getLog(StoreHealth.class);
+	private static final PrintableLog logger = PrintableLog.of(StoreHealth.class);
 
 	private static final long CALM = Duration.ofSeconds(1).toNanos();
 

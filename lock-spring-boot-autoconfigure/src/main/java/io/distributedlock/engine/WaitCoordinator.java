@@ -18,11 +18,10 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.watch.WaitWatcher;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 final class WaitCoordinator implements RequestDispatcher.Listener {
 
 	// Applications may have set the level of this logger
-	private static final Log logger = LogFactory.getLog("io.distributedlock.engine.Waits");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.engine.Waits");
 
 	/**
 	 * The delay before the {@link WaitWatcher}s are notified of a caller that is alone in
@@ -347,10 +346,8 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 			return false;
 		}
 		this.services.warnings()
-			.warn(logger,
-					"Too many callers wait, so lock '%s' counts as busy. "
-						.formatted(LockException.printable(waiter.key())) + HeapLimits.OF_JVM.describe(observed),
-					"too many waiters");
+			.warn(logger, "Too many callers wait, so lock '%s' counts as busy. ".formatted(waiter.key())
+					+ HeapLimits.OF_JVM.describe(observed), "too many waiters");
 		if (waiter.claim()) {
 			this.services.listeners().contended(waiter);
 			waiter.endBusy(this.queues.holder(waiter, this.clock.nanoTime()));
@@ -443,9 +440,7 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 			}
 		}
 		catch (LockException ex) {
-			logger.debug(
-					"An interrupted waiter for lock '%s' had failed".formatted(LockException.printable(waiter.key())),
-					ex);
+			logger.debug("An interrupted waiter for lock '%s' had failed".formatted(waiter.key()), ex);
 		}
 	}
 

@@ -5,9 +5,8 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.watch.WaitWatcher;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Watchers {
 
-	private static final Log logger = LogFactory.getLog(Watchers.class);
+	private static final PrintableLog logger = PrintableLog.of(Watchers.class);
 
 	private static final long MIN_PAUSE = Duration.ofMillis(1).toNanos();
 

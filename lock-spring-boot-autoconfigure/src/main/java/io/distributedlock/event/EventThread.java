@@ -7,9 +7,8 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.internal.DaemonThreads;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * The thread that publishes events, one after the other. It exists only while there are
@@ -17,7 +16,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class EventThread {
 
-	private static final Log logger = LogFactory.getLog(EventThread.class);
+	private static final PrintableLog logger = PrintableLog.of(EventThread.class);
 
 	private static final int MAX_PENDING = 10_000;
 

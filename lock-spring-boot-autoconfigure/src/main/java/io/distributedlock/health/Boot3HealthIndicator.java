@@ -8,8 +8,7 @@ import java.util.function.Supplier;
 import io.distributedlock.InternalApi;
 import io.distributedlock.boot3.Boot3;
 import io.distributedlock.engine.LockTemplate;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -26,7 +25,7 @@ import org.springframework.util.ClassUtils;
 @InternalApi
 public final class Boot3HealthIndicator implements FactoryBean<Object>, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(Boot3HealthIndicator.class);
+	private static final PrintableLog logger = PrintableLog.of(Boot3HealthIndicator.class);
 
 	private final Supplier<@Nullable LockTemplate> locks;
 

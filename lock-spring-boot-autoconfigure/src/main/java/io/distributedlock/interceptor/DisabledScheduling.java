@@ -5,9 +5,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.job.JobDefinition;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
@@ -19,7 +18,7 @@ import org.springframework.util.ClassUtils;
  */
 final class DisabledScheduling {
 
-	private static final Log logger = LogFactory.getLog(DisabledScheduling.class);
+	private static final PrintableLog logger = PrintableLog.of(DisabledScheduling.class);
 
 	private static final int MAX_LISTED = 10;
 

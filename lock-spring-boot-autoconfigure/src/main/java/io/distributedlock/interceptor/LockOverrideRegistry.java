@@ -9,9 +9,8 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * The configured overrides by lock name, and the names of all locks.
@@ -23,7 +22,7 @@ final class LockOverrideRegistry {
 
 	// The category is not the name of this class, and must stay, because applications may
 	// have set its level
-	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.LockOverrides");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.interceptor.LockOverrides");
 
 	private final Map<String, LockOverride> byName;
 

@@ -17,8 +17,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.selfcall.LockedBean;
 import io.distributedlock.interceptor.selfcall.SelfCalls;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.Advisor;
@@ -57,7 +56,7 @@ import org.springframework.util.ReflectionUtils;
 public final class LockedBeansVerifier
 		implements BeanFactoryPostProcessor, SmartInitializingSingleton, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(LockedBeansVerifier.class);
+	private static final PrintableLog logger = PrintableLog.of(LockedBeansVerifier.class);
 
 	private static final String CREATE_LATER = "If that is a post-processor, make its @Bean method static, and let "
 			+ "it get this bean from an ObjectProvider when it needs it. If it is a FactoryBean, let it declare the class "

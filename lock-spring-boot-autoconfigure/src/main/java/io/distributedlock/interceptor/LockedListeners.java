@@ -22,8 +22,7 @@ import io.distributedlock.OnContention;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.annotation.MergedAnnotation;
@@ -38,7 +37,7 @@ import org.springframework.util.ClassUtils;
  */
 final class LockedListeners {
 
-	private static final Log logger = LogFactory.getLog(LockedListeners.class);
+	private static final PrintableLog logger = PrintableLog.of(LockedListeners.class);
 
 	/**
 	 * The annotations of methods whose normal return acknowledges a message.

@@ -19,9 +19,8 @@ import java.util.stream.Stream;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.job.JobDefinition;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.support.StaticMethodMatcherPointcut;
@@ -38,7 +37,7 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 
 	// The category is not the name of this class, and must stay, because applications may
 	// have set its level
-	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.LockedMethods");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.interceptor.LockedMethods");
 
 	private final LockAnnotationParser parser;
 

@@ -11,8 +11,7 @@ import java.util.TreeSet;
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.key.LockKeyExpression;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 /**
  * Warns of overloads with {@code onceFor} that can have the same lock. A mark names its
@@ -20,7 +19,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class OnceOverloads {
 
-	private static final Log logger = LogFactory.getLog(OnceOverloads.class);
+	private static final PrintableLog logger = PrintableLog.of(OnceOverloads.class);
 
 	private OnceOverloads() {
 	}

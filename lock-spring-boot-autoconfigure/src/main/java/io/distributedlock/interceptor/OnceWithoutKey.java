@@ -6,8 +6,7 @@ import java.util.stream.IntStream;
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.key.LockVariables;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.CommandLineRunner;
@@ -21,7 +20,7 @@ import org.springframework.core.ResolvableType;
  */
 final class OnceWithoutKey {
 
-	private static final Log logger = LogFactory.getLog(OnceWithoutKey.class);
+	private static final PrintableLog logger = PrintableLog.of(OnceWithoutKey.class);
 
 	private OnceWithoutKey() {
 	}

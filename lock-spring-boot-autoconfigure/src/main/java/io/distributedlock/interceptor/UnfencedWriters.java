@@ -11,8 +11,7 @@ import java.util.stream.Stream;
 import io.distributedlock.interceptor.call.LockDefinition;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.key.LockKeyExpression;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
@@ -24,7 +23,7 @@ import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
  */
 final class UnfencedWriters {
 
-	private static final Log logger = LogFactory.getLog(UnfencedWriters.class);
+	private static final PrintableLog logger = PrintableLog.of(UnfencedWriters.class);
 
 	// The annotation is given by name, because its library may be missing
 	private static final String TRANSACTIONAL = "org.springframework.transaction.annotation.Transactional";

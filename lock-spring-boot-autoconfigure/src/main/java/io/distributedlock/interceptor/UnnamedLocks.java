@@ -11,8 +11,7 @@ import java.util.regex.Pattern;
 
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.key.LockKeyExpression;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 /**
  * Warns if classes lock different things without a name, so that order 7 and customer 7
@@ -20,7 +19,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class UnnamedLocks {
 
-	private static final Log logger = LogFactory.getLog(UnnamedLocks.class);
+	private static final PrintableLog logger = PrintableLog.of(UnnamedLocks.class);
 
 	private static final int MAX_LISTED = 10;
 

@@ -11,8 +11,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.locks.LockSupport;
 
 import io.distributedlock.InternalApi;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public final class CompletionThreads implements Executor {
 
-	private static final Log logger = LogFactory.getLog(CompletionThreads.class);
+	private static final PrintableLog logger = PrintableLog.of(CompletionThreads.class);
 
 	private static final int MIN_PARALLELISM = 8;
 

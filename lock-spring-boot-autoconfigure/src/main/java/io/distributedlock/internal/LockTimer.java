@@ -10,8 +10,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 import io.distributedlock.InternalApi;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,7 +30,7 @@ public final class LockTimer {
 	 */
 	public static final LockTimer SHARED = endingWhenIdle("distributed-lock-timeouts");
 
-	private static final Log logger = LogFactory.getLog(LockTimer.class);
+	private static final PrintableLog logger = PrintableLog.of(LockTimer.class);
 
 	private final ScheduledThreadPoolExecutor executor;
 

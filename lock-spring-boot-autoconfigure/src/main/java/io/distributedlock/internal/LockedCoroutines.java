@@ -21,8 +21,6 @@ import kotlinx.coroutines.Job;
 import kotlinx.coroutines.ThreadContextElement;
 import kotlinx.coroutines.flow.Flow;
 import kotlinx.coroutines.flow.FlowKt;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public final class LockedCoroutines {
 
-	private static final Log logger = LogFactory.getLog(LockedCoroutines.class);
+	private static final PrintableLog logger = PrintableLog.of(LockedCoroutines.class);
 
 	private static final Warnings warnings = new Warnings();
 

@@ -4,8 +4,6 @@ import java.util.ArrayList;
 import java.util.List;
 
 import io.distributedlock.InternalApi;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * The reactions to the loss of something that several holders share, such as a lease.
@@ -16,7 +14,7 @@ import org.apache.commons.logging.LogFactory;
 @InternalApi
 public final class LossReactions {
 
-	private static final Log logger = LogFactory.getLog(LossReactions.class);
+	private static final PrintableLog logger = PrintableLog.of(LossReactions.class);
 
 	private final List<Reaction> reactions = new ArrayList<>(1);
 

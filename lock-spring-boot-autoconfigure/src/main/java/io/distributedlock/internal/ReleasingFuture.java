@@ -6,8 +6,6 @@ import java.util.concurrent.Future;
 import java.util.function.Function;
 
 import io.distributedlock.InternalApi;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public class ReleasingFuture<T extends @Nullable Object> extends CompletableFuture<T> {
 
-	private static final Log logger = LogFactory.getLog(ReleasingFuture.class);
+	private static final PrintableLog logger = PrintableLog.of(ReleasingFuture.class);
 
 	private final String key;
 

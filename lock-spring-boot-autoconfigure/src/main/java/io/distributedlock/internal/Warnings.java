@@ -8,11 +8,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
-import org.apache.commons.logging.Log;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,7 +81,7 @@ public final class Warnings {
 	 * @param topic the topic, which is the same for each repetition
 	 * @param cause the failure, whose reason is added to the message
 	 */
-	public void warn(Log logger, String message, String topic, Throwable cause) {
+	public void warn(PrintableLog logger, String message, String topic, Throwable cause) {
 		warn(logger, message + ": " + Futures.reason(cause), topic);
 	}
 
@@ -94,7 +91,7 @@ public final class Warnings {
 	 * @param message the message
 	 * @param topic the topic, which is the same for each repetition
 	 */
-	public void warn(Log logger, String message, String topic) {
+	public void warn(PrintableLog logger, String message, String topic) {
 		warnWithTrace(logger, message, topic, null);
 	}
 
@@ -108,20 +105,13 @@ public final class Warnings {
 	 * @param topic the topic, which is the same for each repetition
 	 * @param thread returns the thread, or null if the work has none or has ended
 	 */
-	public void warnOfHang(Log logger, String message, String topic, Supplier<@Nullable Thread> thread) {
+	public void warnOfHang(PrintableLog logger, String message, String topic, Supplier<@Nullable Thread> thread) {
 		if (isRepeated(logger, topic, message, thread)) {
 			logger.debug(message);
 		}
 		else {
-			logger.warn(message + stackOf(thread.get()));
+			logger.warnWithStack(message, thread.get());
 		}
-	}
-
-	private static String stackOf(@Nullable Thread thread) {
-		return Stream.ofNullable(thread)
-			.flatMap((hung) -> Stream.of(hung.getStackTrace()))
-			.map((frame) -> "%n\tat %s".formatted(frame))
-			.collect(Collectors.joining());
 	}
 
 	/**
@@ -131,7 +121,7 @@ public final class Warnings {
 	 * @param topic the topic, which is the same for each repetition
 	 * @param mistake the failure
 	 */
-	public void warnWithTrace(Log logger, String message, String topic, @Nullable Throwable mistake) {
+	public void warnWithTrace(PrintableLog logger, String message, String topic, @Nullable Throwable mistake) {
 		if (isRepeated(logger, topic, message, null)) {
 			logger.debug(message, mistake);
 		}
@@ -140,7 +130,7 @@ public final class Warnings {
 		}
 	}
 
-	private synchronized boolean isRepeated(Log logger, String topic, String message,
+	private synchronized boolean isRepeated(PrintableLog logger, String topic, String message,
 			@Nullable Supplier<@Nullable Thread> thread) {
 		String shared = (this.topics.containsKey(topic) || this.topics.size() < this.maxTopics) ? topic : "";
 		Repetitions known = this.topics.get(shared);
@@ -170,8 +160,8 @@ public final class Warnings {
 				.filter((hang) -> hang.thread().get() != null)
 				.findFirst()
 				.orElse(new Hang(repeated.latest, () -> null));
-			repeated.logger
-				.warn(shown.message() + " (" + others + "within the last minute)" + stackOf(shown.thread().get()));
+			repeated.logger.warnWithStack(shown.message() + " (" + others + "within the last minute)",
+					shown.thread().get());
 		}
 	}
 
@@ -193,7 +183,7 @@ public final class Warnings {
 	 */
 	private static final class Repetitions {
 
-		private final Log logger;
+		private final PrintableLog logger;
 
 		private final List<Hang> hangs = new ArrayList<>();
 
@@ -201,7 +191,7 @@ public final class Warnings {
 
 		private String latest = "";
 
-		private Repetitions(Log logger) {
+		private Repetitions(PrintableLog logger) {
 			this.logger = logger;
 		}
 

@@ -12,10 +12,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
 
-import io.distributedlock.LockException;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.scheduling.support.CronExpression;
@@ -28,7 +26,7 @@ import org.springframework.scheduling.support.CronTrigger;
  */
 final class ClockChanges {
 
-	private static final Log logger = LogFactory.getLog(ClockChanges.class);
+	private static final PrintableLog logger = PrintableLog.of(ClockChanges.class);
 
 	/**
 	 * A year, and the week by which the date of a change can move.
@@ -56,8 +54,8 @@ final class ClockChanges {
 				logger.warn(("Job '%s' has the schedule '%s', but the zone %s %s %s when its clocks change. Spring "
 						+ "runs a job twice at a time that is repeated, and never at one that is skipped. "
 						+ "Choose another time of day, or set the zone of the schedule to UTC.")
-					.formatted(LockException.printable(job), cron, zone,
-							zone.getRules().getValidOffsets(time).isEmpty() ? "skips" : "repeats", time));
+					.formatted(job, cron, zone, zone.getRules().getValidOffsets(time).isEmpty() ? "skips" : "repeats",
+							time));
 			}
 		}
 		catch (ReflectiveOperationException | RuntimeException ex) {

@@ -15,10 +15,10 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.job.Firing.Task;
 import org.aopalliance.intercept.MethodInterceptor;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopConfigException;
@@ -81,7 +81,7 @@ final class FiringScheduler implements TaskScheduler {
 			return (TaskScheduler) proxy.getProxy(type.getClassLoader());
 		}
 		catch (AopConfigException ex) {
-			LogFactory.getLog(FiringScheduler.class).debug("The scheduler cannot have a proxy", ex);
+			PrintableLog.of(FiringScheduler.class).debug("The scheduler cannot have a proxy", ex);
 			return null;
 		}
 	}

@@ -15,15 +15,13 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
-import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.ReleasingFuture;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing.Kind;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public final class HungRuns {
 
-	private static final Log logger = LogFactory.getLog(HungRuns.class);
+	private static final PrintableLog logger = PrintableLog.of(HungRuns.class);
 
 	private static final long SHORTEST_MILLIS = Duration.ofMinutes(1).toMillis();
 
@@ -112,8 +110,7 @@ public final class HungRuns {
 				this.warnings.warnOfHang(logger,
 						("Job '%s' has been running for %d s, and holds up its schedule. If it hangs, restart this "
 								+ "instance, and give its calls timeouts. %s")
-							.formatted(LockException.printable(call.spec().key()), elapsed / 1000,
-									limit(call, elapsed)),
+							.formatted(call.spec().key(), elapsed / 1000, limit(call, elapsed)),
 						"hung " + call.spec().name(), call.thread()::get);
 			}
 		}

@@ -27,14 +27,13 @@ import io.distributedlock.OnStoreFailure;
 import io.distributedlock.engine.LockAttempt;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing.Route;
 import io.distributedlock.job.KeyHistory.Report;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.JobRecordStore.Snapshot;
 import io.distributedlock.store.LockStore;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -56,7 +55,7 @@ import org.springframework.util.function.SingletonSupplier;
 public final class JobRegistry implements AopInfrastructureBean, DisposableBean {
 
 	// Applications may have set the level of this logger
-	private static final Log logger = LogFactory.getLog("io.distributedlock.job.Jobs");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.job.Jobs");
 
 	private static final int MAX_WARNINGS = 1000;
 
@@ -234,7 +233,7 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 		if (run.history().called(run.firing()) && this.warnings.isFirst("tasks " + spec.name())) {
 			logger.warn(("Two tasks of this instance call job '%s' for the same due time, so one of them is skipped. "
 					+ "If each has its own work, such as a tenant, set the key of its @ScheduledLock.")
-				.formatted(LockException.printable(spec.key())));
+				.formatted(spec.key()));
 		}
 		this.retries.checkLoop(run);
 		return run;
@@ -270,7 +269,7 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 				("Job '%s' is not tried again for its due time %s, because that would repeat the other code of the "
 						+ "task that calls it.%s Check at the endpoint 'locks' whether another instance has run it. "
 						+ "If that task may be repeated, set retryCallingTask on the job's @ScheduledLock.")
-					.formatted(LockException.printable(run.key()), firing.dueTime(),
+					.formatted(run.key(), firing.dueTime(),
 							run.isKeyed() ? " That applies to all keys that the task has not run." : ""),
 				"retry " + job.method());
 	}
@@ -377,7 +376,7 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 				.warn(("Lock '%s' is also used by the application '%s', so only one of the two runs the job or leads. "
 						+ "Unless that is intended, give each application its own 'distributed-lock.key-prefix'. "
 						+ "Stop all its instances for that change, because different prefixes do not exclude each other.")
-					.formatted(LockException.printable(key), holder.application()));
+					.formatted(key, holder.application()));
 		}
 	}
 

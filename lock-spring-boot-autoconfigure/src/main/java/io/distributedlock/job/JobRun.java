@@ -21,12 +21,11 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.OnStoreFailure;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.job.AttemptHistory.Attempt;
 import io.distributedlock.job.AttemptHistory.Seen;
 import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.store.JobRecordStore.Snapshot;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +50,7 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public final class JobRun {
 
-	private static final Log logger = LogFactory.getLog(JobRun.class);
+	private static final PrintableLog logger = PrintableLog.of(JobRun.class);
 
 	static final Duration SHORTEST_RECORD_TTL = Duration.ofDays(7);
 

@@ -17,9 +17,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.JobRecordStore.Snapshot;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Lists the keys of a job in the store, so that an instance can show them before it has
@@ -28,7 +27,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class KeyIndex {
 
-	private static final Log logger = LogFactory.getLog(KeyIndex.class);
+	private static final PrintableLog logger = PrintableLog.of(KeyIndex.class);
 
 	private static final String KEYS = "keys";
 

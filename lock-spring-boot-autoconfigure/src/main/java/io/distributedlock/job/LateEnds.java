@@ -6,11 +6,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 
-import io.distributedlock.LockException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 final class LateEnds {
 
 	// Applications may have set the level of this logger
-	private static final Log logger = LogFactory.getLog(JobRun.class);
+	private static final PrintableLog logger = PrintableLog.of(JobRun.class);
 
 	private static final long PAUSE = TimeUnit.MILLISECONDS.toNanos(250);
 
@@ -84,7 +82,7 @@ final class LateEnds {
 			String reason = this.unwritten.get(end);
 			if (reason != null) {
 				logger.warn("The end of job '%s' was not recorded, so the run may show as died: %s"
-					.formatted(LockException.printable(end.requests().key()), reason));
+					.formatted(end.requests().key(), reason));
 				this.unwritten.remove(end);
 			}
 		}

@@ -11,12 +11,10 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 
-import io.distributedlock.LockException;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.job.JobRun.Chance;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 final class OutageRetry {
 
 	// Applications may have set the level of this logger
-	private static final Log logger = LogFactory.getLog("io.distributedlock.job.Retry");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.job.Retry");
 
 	private static final long FIRST_PAUSE = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -292,8 +290,7 @@ final class OutageRetry {
 								+ "earlier run, so check at the endpoint 'locks' that it runs."
 						: "Job '%s' is not tried again for its due time %s, because %s.%s Check at the endpoint "
 								+ "'locks' whether another instance has run it.";
-				logger.warn(message.formatted(LockException.printable(first.key()), first.firing().dueTime(), reason,
-						otherKeys(runs)));
+				logger.warn(message.formatted(first.key(), first.firing().dueTime(), reason, otherKeys(runs)));
 				forget(runs);
 			}
 		}

@@ -11,13 +11,11 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.store.JobRecordStore.Snapshot;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class OwedRunRetry {
 
-	private static final Log logger = LogFactory.getLog(OwedRunRetry.class);
+	private static final PrintableLog logger = PrintableLog.of(OwedRunRetry.class);
 
 	/**
 	 * The previous due time stays watched until its outcome is known.
@@ -196,10 +194,8 @@ final class OwedRunRetry {
 		this.warnings.warn(logger,
 				("The retries of job '%s' for its due time %s end without a known success, because %s.%s Check its "
 						+ "last run at the endpoint 'locks', and invoke it manually if its work is missing.")
-					.formatted(LockException.printable(this.spec.key()), Instant.ofEpochMilli(due), reason, this.jobs
-						.retries()
-						.isReady() ? ""
-								: " This instance retries no due time from before its startup until its runners have finished."),
+					.formatted(this.spec.key(), Instant.ofEpochMilli(due), reason, this.jobs.retries().isReady() ? ""
+							: " This instance retries no due time from before its startup until its runners have finished."),
 				"retries end " + this.spec.key());
 	}
 

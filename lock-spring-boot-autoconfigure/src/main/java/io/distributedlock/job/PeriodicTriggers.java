@@ -3,11 +3,9 @@ package io.distributedlock.job;
 import java.time.Duration;
 import java.util.List;
 
-import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 import org.springframework.scheduling.support.PeriodicTrigger;
 
@@ -18,7 +16,7 @@ import org.springframework.scheduling.support.PeriodicTrigger;
  */
 final class PeriodicTriggers {
 
-	private static final Log logger = LogFactory.getLog(PeriodicTriggers.class);
+	private static final PrintableLog logger = PrintableLog.of(PeriodicTriggers.class);
 
 	private final Warnings warnings;
 
@@ -38,8 +36,7 @@ final class PeriodicTriggers {
 			logger.warn(("Job '%s' is scheduled with a PeriodicTrigger, whose times differ on each instance, so every "
 					+ "instance may run it in each period. Add its task to the registrar with %s instead, "
 					+ "which counts the period for all instances together.")
-				.formatted(LockException.printable(spec.name()),
-						trigger.isFixedRate() ? "addFixedRateTask" : "addFixedDelayTask"));
+				.formatted(spec.name(), trigger.isFixedRate() ? "addFixedRateTask" : "addFixedDelayTask"));
 		}
 	}
 

@@ -12,11 +12,10 @@ import java.util.function.Consumer;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.ReleasingFuture;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing.Kind;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 public final class RetriedJobs {
 
 	// One logger has all messages about retryFor
-	private static final Log logger = LogFactory.getLog(OwedRunRetry.class);
+	private static final PrintableLog logger = PrintableLog.of(OwedRunRetry.class);
 
 	private final Map<String, OwedRunRetry> byKey = new ConcurrentHashMap<>();
 
@@ -100,8 +99,8 @@ public final class RetriedJobs {
 	 */
 	void begun(String key, Firing firing) {
 		if (firing.isOwedRun()) {
-			logger.info("Job '%s' is retried for its due time %s, which has had no successful run"
-				.formatted(LockException.printable(key), firing.dueTime()));
+			logger.info("Job '%s' is retried for its due time %s, which has had no successful run".formatted(key,
+					firing.dueTime()));
 		}
 	}
 
@@ -128,8 +127,7 @@ public final class RetriedJobs {
 	void checkEffect(JobDefinition job, LockSpec spec, Firing firing, boolean hasRecord) {
 		String obstacle = job.hasRetryFor() ? obstacle(job, spec, firing, hasRecord) : null;
 		if (obstacle != null && this.warnings.isFirst("retryFor " + spec.key())) {
-			logger.warn("The retryFor of job '%s' has no effect%s.".formatted(LockException.printable(spec.key()),
-					obstacle));
+			logger.warn("The retryFor of job '%s' has no effect%s.".formatted(spec.key(), obstacle));
 		}
 	}
 

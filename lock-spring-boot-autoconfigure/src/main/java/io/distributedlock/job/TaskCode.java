@@ -5,7 +5,7 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.time.Instant;
 
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
@@ -52,7 +52,7 @@ record TaskCode(Runnable task, Runnable content, @Nullable Task tracker) {
 			return (Task) field.get(task);
 		}
 		catch (ReflectiveOperationException | RuntimeException ex) {
-			LogFactory.getLog(TaskCode.class).debug("The executions of a scheduled task are unknown", ex);
+			PrintableLog.of(TaskCode.class).debug("The executions of a scheduled task are unknown", ex);
 			return null;
 		}
 	}

@@ -9,9 +9,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
-import io.distributedlock.LockException;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnfinishedTasks {
 
-	private static final Log logger = LogFactory.getLog(UnfinishedTasks.class);
+	private static final PrintableLog logger = PrintableLog.of(UnfinishedTasks.class);
 
 	/**
 	 * How long a stop waits for loops to end. Most end quickly, as their calls are
@@ -73,7 +71,7 @@ final class UnfinishedTasks {
 				logger.warn(("The application stops before the end of the task that has called job '%s' for its due "
 						+ "time %s, so any key that the task has not reached is left out. Check at the endpoint "
 						+ "'locks' whether another instance has run those keys.")
-					.formatted(LockException.printable(call.run().key()), firing.dueTime()));
+					.formatted(call.run().key(), firing.dueTime()));
 			}
 		}
 	}

@@ -1,11 +1,10 @@
 package io.distributedlock.job;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.job.Firing.Task;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Decides whether a call of a job counts as scheduled or as made by hand if its due time
@@ -16,7 +15,7 @@ import org.apache.commons.logging.LogFactory;
 final class UnknownSchedules {
 
 	// Applications have set the level of this logger
-	private static final Log logger = LogFactory.getLog("io.distributedlock.job.Jobs");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.job.Jobs");
 
 	private static final String ORDER_THE_CONFIGURERS = "Give each SchedulingConfigurer that sets a scheduler an "
 			+ "@Order, and declare the job in an auto-configured context.";

@@ -6,13 +6,12 @@ import java.util.function.ToDoubleFunction;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.job.JobSummary;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -27,7 +26,7 @@ import org.springframework.aop.framework.AopInfrastructureBean;
 @InternalApi
 public final class JobMeters implements MeterBinder, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(JobMeters.class);
+	private static final PrintableLog logger = PrintableLog.of(JobMeters.class);
 
 	/**
 	 * For how long a reading of the store is reused, so that the gauges of one scrape

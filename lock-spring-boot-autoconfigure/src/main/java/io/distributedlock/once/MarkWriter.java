@@ -12,16 +12,14 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
 import io.distributedlock.LockClosedException;
-import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.once.OnceFor.Mark;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 final class MarkWriter {
 
 	// The logger is named after Marks, as applications may have set its level
-	private static final Log logger = LogFactory.getLog(Marks.class);
+	private static final PrintableLog logger = PrintableLog.of(Marks.class);
 
 	private static final String STOPPED = "the application stopped before the store had confirmed it";
 
@@ -169,7 +167,7 @@ final class MarkWriter {
 	private void warn(Mark mark, String cause) {
 		this.warnings.warn(logger,
 				"%s has succeeded for lock '%s', but that could not be stored, so a duplicate may run: %s"
-					.formatted(mark.method(), LockException.printable(mark.lock().key()), cause),
+					.formatted(mark.method(), mark.lock().key(), cause),
 				mark.method());
 	}
 

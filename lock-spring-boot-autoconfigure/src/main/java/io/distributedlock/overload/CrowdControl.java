@@ -6,12 +6,10 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
-import io.distributedlock.LockException;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.overload.Crowd.Surplus;
 import io.distributedlock.watch.Obstacle;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +29,7 @@ final class CrowdControl {
 	 */
 	private static final double BUSY_SHARE_PER_REVIEW = 0.05;
 
-	private static final Log logger = LogFactory.getLog(ThreadGuard.class);
+	private static final PrintableLog logger = PrintableLog.of(ThreadGuard.class);
 
 	private final ServerThreads threads;
 
@@ -106,8 +104,7 @@ final class CrowdControl {
 							+ "or would lose their work without an exception. "
 							+ "To keep threads free, set 'maxWaiters' for that lock, so that surplus calls do not run. "
 							+ "Do not set it if a listener or an @Async method takes the lock, whose work would be lost.")
-						.formatted(this.threads.size(), Duration.ofNanos(delay).toMillis(),
-								LockException.printable(key)),
+						.formatted(this.threads.size(), Duration.ofNanos(delay).toMillis(), key),
 					"tolerated");
 		}
 	}
@@ -155,7 +152,7 @@ final class CrowdControl {
 					("Waiters crowd the %d threads of the web server, so surplus callers are refused until that is over. "
 							+ "The first one wanted lock '%s'. Look for a hot key or an outage of the store. "
 							+ "With 'distributed-lock.web.thread-guard=false', all callers wait, but other requests hang, too.")
-						.formatted(this.threads.size(), LockException.printable(caller.key())),
+						.formatted(this.threads.size(), caller.key()),
 					"crowd");
 		}
 	}

@@ -7,12 +7,11 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.LockFailureHandler;
 import io.distributedlock.LockedSection;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.watch.LockView;
 import io.distributedlock.watch.Obstacle;
 import io.distributedlock.watch.WaitWatcher;
 import io.distributedlock.watch.Waiting;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -30,7 +29,7 @@ import org.springframework.context.ApplicationContext;
 @InternalApi
 public final class ThreadGuard implements AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(ThreadGuard.class);
+	private static final PrintableLog logger = PrintableLog.of(ThreadGuard.class);
 
 	private static final String REASON = "waiters crowd the threads of the web server ('distributed-lock.web.thread-guard')";
 

@@ -12,13 +12,12 @@ import java.util.concurrent.locks.ReentrantLock;
 import io.distributedlock.ConnectionPoolStallException;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.watch.Holding;
 import io.distributedlock.watch.LockView;
 import io.distributedlock.watch.WaitWatcher;
 import io.distributedlock.watch.Waiting;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public final class PoolStalls implements WaitWatcher {
 
-	private static final Log logger = LogFactory.getLog(PoolStalls.class);
+	private static final PrintableLog logger = PrintableLog.of(PoolStalls.class);
 
 	private static final long CHECK_INTERVAL = Duration.ofMillis(100).toNanos();
 

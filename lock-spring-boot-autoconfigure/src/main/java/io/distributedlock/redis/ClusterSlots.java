@@ -15,12 +15,11 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.store.LeaseRequest;
 import io.lettuce.core.cluster.SlotHash;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * The slots of a Cluster. A script sees the keys of one slot only, so a request about
@@ -29,7 +28,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class ClusterSlots {
 
-	private static final Log logger = LogFactory.getLog(ClusterSlots.class);
+	private static final PrintableLog logger = PrintableLog.of(ClusterSlots.class);
 
 	private static final Duration MIN_PATIENCE = Duration.ofMillis(50);
 

@@ -6,10 +6,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.HintSubscription;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Checks that this instance is subscribed on the server that runs its scripts, and
@@ -25,7 +24,7 @@ import org.apache.commons.logging.LogFactory;
 @SuppressWarnings("FutureReturnValueIgnored") // a failed check is repeated
 final class HintCheck {
 
-	private static final Log logger = LogFactory.getLog(HintCheck.class);
+	private static final PrintableLog logger = PrintableLog.of(HintCheck.class);
 
 	/**
 	 * Only every tenth recheck causes a check. Waiters recheck their locks once a second.

@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.redis.PrimarySource.Report;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.Connections;
@@ -23,8 +24,6 @@ import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.netty.util.concurrent.EventExecutor;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("FutureReturnValueIgnored") // a failed poll is repeated
 final class PrimaryWatch {
 
-	private static final Log logger = LogFactory.getLog(PrimaryWatch.class);
+	private static final PrintableLog logger = PrintableLog.of(PrimaryWatch.class);
 
 	private static final long INTERVAL_MILLIS = 200;
 

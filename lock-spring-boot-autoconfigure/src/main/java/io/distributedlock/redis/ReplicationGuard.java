@@ -21,6 +21,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.redis.internal.TimeLimits;
@@ -28,8 +29,6 @@ import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.AcquireReply.Granted;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Refuses a granted lock unless enough replicas have it, so that the lock survives when
@@ -43,7 +42,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class ReplicationGuard {
 
-	private static final Log logger = LogFactory.getLog(ReplicationGuard.class);
+	private static final PrintableLog logger = PrintableLog.of(ReplicationGuard.class);
 
 	private static final int MAX_GRANTS = 256;
 

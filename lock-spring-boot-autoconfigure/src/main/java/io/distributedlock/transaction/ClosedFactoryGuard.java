@@ -1,11 +1,10 @@
 package io.distributedlock.transaction;
 
 import io.distributedlock.LockException;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.transaction.hibernate.ClosedFactoryCheck;
 import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.dao.DataAccessResourceFailureException;
@@ -28,7 +27,7 @@ import org.springframework.transaction.support.ResourceTransactionManager;
  */
 record ClosedFactoryGuard(Object manager, CommitGuard locks) implements TransactionExecutionListener {
 
-	private static final Log logger = LogFactory.getLog(ClosedFactoryGuard.class);
+	private static final PrintableLog logger = PrintableLog.of(ClosedFactoryGuard.class);
 
 	/**
 	 * Return whether the transactions of a manager can have Hibernate sessions.

@@ -11,12 +11,11 @@ import javax.sql.DataSource;
 
 import com.zaxxer.hikari.HikariDataSource;
 import io.distributedlock.LockLease;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.pool.ConnectionPool;
 import io.distributedlock.pool.HeldConnection;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.jdbc.datasource.ConnectionHolder;
@@ -36,7 +35,7 @@ final class ConnectionPoolRegistry {
 
 	// The category is not the name of this class, and must stay, because applications may
 	// have set its level
-	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.ConnectionPools");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.transaction.ConnectionPools");
 
 	private final Map<HikariDataSource, HikariConnections> pools = new ConcurrentHashMap<>();
 

@@ -1,9 +1,8 @@
 package io.distributedlock.transaction;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.transaction.hibernate.HibernateContext;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +18,7 @@ final class IdleConnections {
 
 	// The category is not the name of this class, and must stay, because applications may
 	// have set its level
-	private static final Log logger = LogFactory.getLog("io.distributedlock.pool.PoolStalls");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.pool.PoolStalls");
 
 	private final Warnings warnings = new Warnings();
 

@@ -14,9 +14,8 @@ import java.util.stream.Stream;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.interceptor.call.SubscriptionScope.InnerScopes;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -38,7 +37,7 @@ import org.springframework.transaction.reactive.TransactionSynchronization;
  */
 final class InnerTransactions implements InnerScopes {
 
-	private static final Log logger = LogFactory.getLog(InnerTransactions.class);
+	private static final PrintableLog logger = PrintableLog.of(InnerTransactions.class);
 
 	private static final Duration CHECK_INTERVAL = Duration.ofMillis(5);
 

@@ -3,10 +3,9 @@ package io.distributedlock.transaction;
 import java.util.function.BooleanSupplier;
 
 import io.distributedlock.LockedSection;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import org.aopalliance.intercept.MethodInvocation;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.TransactionDefinition;
@@ -22,7 +21,7 @@ import org.springframework.transaction.TransactionDefinition;
  */
 final class LateWrites {
 
-	private static final Log logger = LogFactory.getLog(LateWrites.class);
+	private static final PrintableLog logger = PrintableLog.of(LateWrites.class);
 
 	private final Warnings warnings = new Warnings();
 

@@ -8,11 +8,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
 import org.aopalliance.intercept.MethodInvocation;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.apache.ibatis.session.LocalCacheScope;
 import org.jspecify.annotations.Nullable;
 import org.mybatis.spring.SqlSessionHolder;
@@ -31,7 +30,7 @@ import org.springframework.util.ClassUtils;
  */
 final class StaleReadCheck {
 
-	private static final Log logger = LogFactory.getLog(StaleReadCheck.class);
+	private static final PrintableLog logger = PrintableLog.of(StaleReadCheck.class);
 
 	private static final boolean JDBC_PRESENT = ClassUtils
 		.isPresent("org.springframework.jdbc.datasource.ConnectionHolder", StaleReadCheck.class.getClassLoader());

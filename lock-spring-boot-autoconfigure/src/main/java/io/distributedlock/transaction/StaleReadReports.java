@@ -2,9 +2,8 @@ package io.distributedlock.transaction;
 
 import java.util.List;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 import org.springframework.transaction.IllegalTransactionStateException;
 
@@ -16,7 +15,7 @@ final class StaleReadReports {
 
 	// The category is not the name of this class, and must stay, because applications may
 	// have set its level
-	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.StaleReadCheck");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.transaction.StaleReadCheck");
 
 	/**
 	 * Bounds the warnings of an application that creates lock names at run time.

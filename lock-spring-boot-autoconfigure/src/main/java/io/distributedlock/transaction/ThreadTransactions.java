@@ -9,12 +9,12 @@ import java.util.stream.Stream;
 import io.distributedlock.ConnectionPoolStallException;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
-import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
 import io.distributedlock.engine.TransactionHooks;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.once.CommitWatch;
 import io.distributedlock.once.OnceCall;
@@ -25,8 +25,6 @@ import io.distributedlock.transaction.TransactionLocks.State;
 import io.distributedlock.transaction.fence.FenceSettings;
 import io.distributedlock.transaction.resource.ThreadResources;
 import org.aopalliance.intercept.MethodInvocation;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -57,7 +55,7 @@ import org.springframework.util.ClassUtils;
 public final class ThreadTransactions
 		implements TransactionHooks, ThreadConnections, CommitWatch, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(ThreadTransactions.class);
+	private static final PrintableLog logger = PrintableLog.of(ThreadTransactions.class);
 
 	private static final boolean HIKARI_PRESENT = Stream
 		.of("com.zaxxer.hikari.HikariDataSource", "org.springframework.jdbc.datasource.ConnectionHolder")
@@ -156,7 +154,7 @@ public final class ThreadTransactions
 							+ "If another transaction takes the same locks in a different order, both wait for each other. "
 							+ "Take these locks together, with one @DistributedLock around the transaction. "
 							+ "This is reported once.")
-						.formatted(LockException.printable(ex.getKey())));
+						.formatted(ex.getKey()));
 			}
 			throw ex;
 		}

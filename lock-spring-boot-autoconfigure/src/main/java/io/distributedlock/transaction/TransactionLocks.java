@@ -8,10 +8,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.transaction.resource.ThreadResources;
 import jakarta.persistence.EntityManager;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.transaction.TransactionExecution;
@@ -37,7 +36,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class TransactionLocks implements TransactionSynchronization {
 
-	private static final Log logger = LogFactory.getLog(TransactionLocks.class);
+	private static final PrintableLog logger = PrintableLog.of(TransactionLocks.class);
 
 	/**
 	 * The locks of the transaction that was current on this thread before an inner one

@@ -6,8 +6,7 @@ import java.util.List;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockOperations;
 import io.distributedlock.engine.LockTemplate;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -33,7 +32,7 @@ import org.springframework.transaction.support.AbstractPlatformTransactionManage
 @InternalApi
 public final class TransactionPostProcessor implements BeanPostProcessor, PriorityOrdered, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(TransactionPostProcessor.class);
+	private static final PrintableLog logger = PrintableLog.of(TransactionPostProcessor.class);
 
 	private final @Nullable CommitGuard guard;
 

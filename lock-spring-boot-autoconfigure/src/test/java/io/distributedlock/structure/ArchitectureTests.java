@@ -341,6 +341,14 @@ class ArchitectureTests {
 		.because("a thread must not inherit the thread-locals of a request");
 
 	@ArchTest
+	static final ArchRule onlyOneClassWritesToTheLog = noClasses().that()
+		.doNotHaveSimpleName("PrintableLog")
+		.should()
+		.dependOnClassesThat()
+		.haveNameMatching(".*[.$](Log|LogAccessor|Logger)")
+		.because("a key must not forge a line of the log. Use PrintableLog");
+
+	@ArchTest
 	static final ArchRule namesSayWhatAClassIs = noClasses().should()
 		.haveNameMatching(".*(Utils?|Manager|Impl|Helper)");
 

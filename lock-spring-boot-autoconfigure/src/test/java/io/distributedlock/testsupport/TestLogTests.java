@@ -5,9 +5,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -24,7 +23,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Tag("boot-neutral")
 class TestLogTests {
 
-	private final Log logger = LogFactory.getLog(TestLogTests.class);
+	private final PrintableLog logger = PrintableLog.of(TestLogTests.class);
 
 	@Test
 	void ownLogHasTheMessagesOfItsThreadAndOfLaterOnes() throws Exception {

@@ -6,8 +6,7 @@ import java.util.function.Consumer;
 
 import io.distributedlock.LockEvent;
 import io.distributedlock.LockException;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.boot.actuate.audit.listener.AuditApplicationEvent;
@@ -26,7 +25,7 @@ public final class ForcedRelease {
 	 */
 	public static final String AUDIT_TYPE = "LOCK_FORCE_RELEASED";
 
-	private static final Log logger = LogFactory.getLog(ForcedRelease.class);
+	private static final PrintableLog logger = PrintableLog.of(ForcedRelease.class);
 
 	private final LockInspector inspector;
 
@@ -62,9 +61,8 @@ public final class ForcedRelease {
 				? "%s@%s/%d".formatted(owner.application(), owner.host(), owner.pid())
 						+ ((others > 0) ? " and %d %s".formatted(others, (others == 1) ? "other" : "others") : "")
 				: null;
-		logger.warn("Lock '%s' was released by force by %s. Its holder was %s%s.".formatted(
-				LockException.printable(released.key()),
-				(principal != null) ? "'" + LockException.printable(principal) + "'" : "an unknown user",
+		logger.warn("Lock '%s' was released by force by %s. Its holder was %s%s.".formatted(released.key(),
+				(principal != null) ? "'" + principal + "'" : "an unknown user",
 				(holder != null) ? holder : "another program",
 				(released.since() != null) ? " since " + released.since() : ""));
 		this.lockEvents.accept(new LockEvent.ForceReleased(released.key(), holder, principal));

@@ -9,15 +9,14 @@ import java.util.stream.Stream;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.engine.LockTemplate;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 /**
  * Finds the held locks that an operator may have meant by a key that is free.
  */
 final class SimilarKeys {
 
-	private static final Log logger = LogFactory.getLog(SimilarKeys.class);
+	private static final PrintableLog logger = PrintableLog.of(SimilarKeys.class);
 
 	private static final int MAX_RESULTS = 10;
 

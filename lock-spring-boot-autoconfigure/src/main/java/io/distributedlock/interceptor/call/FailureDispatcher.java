@@ -14,10 +14,9 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.OnContention;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import org.aopalliance.intercept.MethodInvocation;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.log.LogMessage;
@@ -29,7 +28,7 @@ import org.springframework.util.ClassUtils;
 final class FailureDispatcher {
 
 	// The logger keeps its former name, as applications may have set its level
-	private static final Log logger = LogFactory.getLog("io.distributedlock.interceptor.call.LockFailures");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.interceptor.call.LockFailures");
 
 	private final Supplier<? extends @Nullable LockFailureHandler> handler;
 

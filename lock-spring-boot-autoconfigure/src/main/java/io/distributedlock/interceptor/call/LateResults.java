@@ -9,11 +9,10 @@ import java.util.concurrent.Future;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.ReleasingFuture;
 import io.distributedlock.internal.Warnings;
 import org.aopalliance.intercept.MethodInvocation;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.log.LogMessage;
@@ -26,7 +25,7 @@ import org.springframework.core.log.LogMessage;
 final class LateResults {
 
 	// The logger is named after LockInterceptor, as applications may have set its level
-	private static final Log logger = LogFactory.getLog(LockInterceptor.class);
+	private static final PrintableLog logger = PrintableLog.of(LockInterceptor.class);
 
 	private final Warnings warnings = new Warnings();
 

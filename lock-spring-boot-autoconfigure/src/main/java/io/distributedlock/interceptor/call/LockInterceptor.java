@@ -19,14 +19,13 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockedSection;
 import io.distributedlock.internal.CompletionThreads;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.job.Firing;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.once.Marks;
 import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.util.Assert;
@@ -49,7 +48,7 @@ import org.springframework.util.function.SingletonSupplier;
 @InternalApi
 public final class LockInterceptor implements MethodInterceptor {
 
-	private static final Log logger = LogFactory.getLog(LockInterceptor.class);
+	private static final PrintableLog logger = PrintableLog.of(LockInterceptor.class);
 
 	private final BiFunction<Method, Class<?>, @Nullable LockedMethod> methods;
 

@@ -9,8 +9,7 @@ import java.util.Set;
 import io.distributedlock.InternalApi;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.selfcall.CallSearch.SelfCall;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 import org.springframework.core.NativeDetector;
 import org.springframework.core.log.LogMessage;
@@ -25,7 +24,7 @@ import org.springframework.core.log.LogMessage;
 @InternalApi
 public final class SelfCalls {
 
-	private static final Log logger = LogFactory.getLog(SelfCalls.class);
+	private static final PrintableLog logger = PrintableLog.of(SelfCalls.class);
 
 	private static final int MAX_WARNINGS = 20;
 

@@ -11,11 +11,10 @@ import java.util.concurrent.TimeoutException;
 import io.distributedlock.InternalApi;
 import io.distributedlock.internal.DaemonThreads;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.api.StatefulConnection;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Closes connections and clients, without ever waiting for good.
@@ -26,7 +25,7 @@ import org.apache.commons.logging.LogFactory;
 @InternalApi
 public final class Connections {
 
-	private static final Log logger = LogFactory.getLog(Connections.class);
+	private static final PrintableLog logger = PrintableLog.of(Connections.class);
 
 	private static final Duration PATIENCE = Duration.ofSeconds(1);
 

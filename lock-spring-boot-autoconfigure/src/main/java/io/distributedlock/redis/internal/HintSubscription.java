@@ -13,10 +13,9 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.internal.CoalescedTask;
 import io.distributedlock.internal.DaemonThreads;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.StoreListener;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.NestedExceptionUtils;
@@ -44,7 +43,7 @@ public final class HintSubscription {
 
 	}
 
-	private static final Log logger = LogFactory.getLog(HintSubscription.class);
+	private static final PrintableLog logger = PrintableLog.of(HintSubscription.class);
 
 	/**
 	 * Start of the message for the holder of a lock that was released by force. Its owner

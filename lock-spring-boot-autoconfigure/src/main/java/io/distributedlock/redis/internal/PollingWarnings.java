@@ -3,8 +3,7 @@ package io.distributedlock.redis.internal;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 /**
  * Warns that waiters have to poll, because a {@link HintSubscription} is refused.
@@ -12,7 +11,7 @@ import org.apache.commons.logging.LogFactory;
 final class PollingWarnings {
 
 	// Applications may have set the level of this category
-	private static final Log logger = LogFactory.getLog(HintSubscription.class);
+	private static final PrintableLog logger = PrintableLog.of(HintSubscription.class);
 
 	private static final int FAILURES_BEFORE_WARNING = 3;
 

@@ -5,6 +5,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
+import io.distributedlock.internal.PrintableLog;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.StatusOutput;
 import io.lettuce.core.protocol.AsyncCommand;
@@ -16,8 +17,6 @@ import io.netty.channel.ChannelPipeline;
 import io.netty.channel.ChannelPromise;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * Closes a connection that gives no reply to a command, so that Lettuce connects again.
@@ -52,7 +51,7 @@ final class SilenceHandler extends ChannelDuplexHandler {
 	 */
 	private static final long STALL = Duration.ofMillis(100).toNanos();
 
-	private static final Log logger = LogFactory.getLog(SilenceHandler.class);
+	private static final PrintableLog logger = PrintableLog.of(SilenceHandler.class);
 
 	private final Supplier<Object> ping;
 

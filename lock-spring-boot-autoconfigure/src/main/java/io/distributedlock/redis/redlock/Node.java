@@ -18,6 +18,7 @@ import java.util.regex.Pattern;
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.Connections;
@@ -41,8 +42,6 @@ import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
 import io.netty.util.concurrent.EventExecutor;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.NestedExceptionUtils;
@@ -55,7 +54,7 @@ import org.springframework.core.NestedExceptionUtils;
  */
 final class Node {
 
-	private static final Log logger = LogFactory.getLog(Node.class);
+	private static final PrintableLog logger = PrintableLog.of(Node.class);
 
 	/**
 	 * Errors of servers that are part of a Cluster, or a Sentinel.

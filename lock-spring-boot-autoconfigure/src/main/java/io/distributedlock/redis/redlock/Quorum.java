@@ -20,6 +20,7 @@ import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.FixedPubSubNodes;
 import io.distributedlock.redis.internal.HintSubscription;
@@ -33,8 +34,6 @@ import io.lettuce.core.SocketOptions;
 import io.lettuce.core.TimeoutOptions;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.resource.ClientResources;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,7 +44,7 @@ final class Quorum {
 
 	private static final Duration STOP_TIMEOUT = Duration.ofSeconds(1);
 
-	private static final Log logger = LogFactory.getLog(Quorum.class);
+	private static final PrintableLog logger = PrintableLog.of(Quorum.class);
 
 	private static final long HEARTBEAT = Duration.ofSeconds(1).toNanos();
 

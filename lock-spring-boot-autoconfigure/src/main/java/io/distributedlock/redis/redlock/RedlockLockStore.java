@@ -18,6 +18,7 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.redis.internal.EvictionPolicy;
 import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.RedisErrors;
@@ -31,8 +32,6 @@ import io.distributedlock.store.NoteStore;
 import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.store.StoreStatus;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -52,7 +51,7 @@ import org.springframework.util.Assert;
  */
 public final class RedlockLockStore implements LockStore, AopInfrastructureBean {
 
-	private static final Log logger = LogFactory.getLog(RedlockLockStore.class);
+	private static final PrintableLog logger = PrintableLog.of(RedlockLockStore.class);
 
 	private final List<NodeSettings> nodes;
 

@@ -16,9 +16,8 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockedSection;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
@@ -42,7 +41,7 @@ public final class FenceRegistry {
 
 	// The category is not the name of this class, and must stay, because applications may
 	// have set its level
-	private static final Log logger = LogFactory.getLog("io.distributedlock.transaction.fence.Fences");
+	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.transaction.fence.Fences");
 
 	private static final String PROPERTY = "'distributed-lock.fence.transaction-managers'";
 
@@ -190,7 +189,7 @@ public final class FenceRegistry {
 			logger.warn(("Lock '%s' is fenced, but its code has run only read-only transactions. If it wrote with "
 					+ "auto-commit, that was not checked. Add @Transactional to the locked method, or read and write "
 					+ "in one TransactionTemplate. This is reported once.")
-				.formatted(LockException.printable(lease.key())));
+				.formatted(lease.key()));
 		}
 	}
 
@@ -198,7 +197,7 @@ public final class FenceRegistry {
 		if (this.warnings.isFirst(lease.name())) {
 			logger.warn(("Lock '%s' is fenced, but was released without a transaction, so nothing that its holder "
 					+ "wrote was checked. Use a TransactionTemplate inside the lock. This is reported once.")
-				.formatted(LockException.printable(lease.key())));
+				.formatted(lease.key()));
 		}
 	}
 
@@ -210,8 +209,7 @@ public final class FenceRegistry {
 						+ "of the last holder. The write can then undo them. Read and write in one transaction that is not "
 						+ "read-only: put @Transactional on the locked method, or use one TransactionTemplate. "
 						+ "This is reported once.")
-					.formatted(LockException.printable(fence.key()),
-							Objects.requireNonNullElse(fence.method(), "its code")));
+					.formatted(fence.key(), Objects.requireNonNullElse(fence.method(), "its code")));
 		}
 	}
 

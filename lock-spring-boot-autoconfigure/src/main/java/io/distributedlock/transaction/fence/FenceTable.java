@@ -8,9 +8,8 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.core.io.ClassPathResource;
@@ -34,7 +33,7 @@ import org.springframework.jdbc.datasource.init.ScriptUtils;
  */
 final class FenceTable {
 
-	private static final Log logger = LogFactory.getLog(FenceTable.class);
+	private static final PrintableLog logger = PrintableLog.of(FenceTable.class);
 
 	private static final String NAME = "distributed_lock_fence";
 

@@ -4,8 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 
 import org.springframework.core.PriorityOrdered;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -19,7 +18,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class StallLimit {
 
-	private static final Log logger = LogFactory.getLog(StallLimit.class);
+	private static final PrintableLog logger = PrintableLog.of(StallLimit.class);
 
 	private static final String SETTING = "@@session.idle_transaction_timeout";
 

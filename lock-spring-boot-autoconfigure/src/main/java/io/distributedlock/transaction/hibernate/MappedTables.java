@@ -8,8 +8,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.hibernate.LockMode;
 import org.hibernate.exception.SQLGrammarException;
 
@@ -21,7 +20,7 @@ import org.hibernate.exception.SQLGrammarException;
  */
 final class MappedTables {
 
-	private static final Log logger = LogFactory.getLog(MappedTables.class);
+	private static final PrintableLog logger = PrintableLog.of(MappedTables.class);
 
 	/**
 	 * The SQL states that no setting of a transaction prevents: a broken connection, a

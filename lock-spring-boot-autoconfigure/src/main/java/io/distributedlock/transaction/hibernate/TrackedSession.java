@@ -8,8 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import io.distributedlock.internal.PrintableLog;
 import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
 import org.hibernate.SessionEventListener;
@@ -30,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class TrackedSession implements SessionEventListener {
 
-	private static final Log logger = LogFactory.getLog(TrackedSession.class);
+	private static final PrintableLog logger = PrintableLog.of(TrackedSession.class);
 
 	/**
 	 * The cost is reported after this many locks that each had to compare at least
