@@ -9,6 +9,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 
+import io.distributedlock.CallSteps;
 import io.distributedlock.InternalApi;
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockClosedException;
@@ -31,13 +32,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * One attempt to run a job. The lock of the job only shows that a run is in progress. Its
  * {@link JobRecord} in the store shows which due times are claimed, and how the last run
- * ended. The interceptor takes these steps, none of which blocks:
- * <ol>
- * <li>{@link #prepare}, then acquire the lock;
- * <li>{@link #claim} the due time, then run the method;
- * <li>{@link #finish}, then release the lock;
- * <li>{@link #released}.
- * </ol>
+ * ended.
+ * <p>
  * Instances with an older version of the library read no record, and skip a run only if
  * the lock is busy. For them, the store keeps the lock for a while after a run. The
  * record marks such a lock as idle, and the next run removes it.
@@ -48,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  * @hidden
  */
 @InternalApi
-public final class JobRun {
+public final class JobRun implements CallSteps {
 
 	private static final PrintableLog logger = PrintableLog.of(JobRun.class);
 
@@ -154,6 +150,7 @@ public final class JobRun {
 	 * @return a future that fails with a {@link LockNotAcquiredException} if the firing
 	 * is not due
 	 */
+	@Override
 	public CompletableFuture<?> prepare() {
 		if (this.firing.attempts().isTaken(key(), this.firing.round())) {
 			this.notDue = true;
@@ -266,6 +263,7 @@ public final class JobRun {
 	 * @param leases the leases of the call, with that of the job
 	 * @return a future that fails with a {@link LockException} if the method must not run
 	 */
+	@Override
 	public CompletableFuture<?> claim(List<LockLease> leases) {
 		LockLease lease = leases.stream().filter((each) -> each.key().equals(this.spec.key())).findAny().orElseThrow();
 		String owner = this.jobs.template().ownerOf(lease);
@@ -323,14 +321,15 @@ public final class JobRun {
 					.formatted(LockException.printable(this.spec.key())));
 	}
 
-	/**
-	 * Return the exception of the previous attempt of the same firing. If a retry cannot
-	 * run, the caller throws it again, as a skip would look like a success.
-	 * @return the exception, or null if there is none
-	 */
-	public @Nullable Throwable earlierFailure() {
+	@Override
+	public LockException refused(LockException reason) throws Throwable {
 		Attempt last = earlierAttempt();
-		return (last != null) ? last.failure : null;
+		Throwable earlier = (last != null) ? last.failure : null;
+		if (earlier != null) {
+			// A retry that is skipped would look like a success
+			throw earlier;
+		}
+		return reasonToReport(reason);
 	}
 
 	/**
@@ -340,7 +339,7 @@ public final class JobRun {
 	 * @param reason why the run has not begun
 	 * @return that reason, or one that skips the firing
 	 */
-	public LockException reasonToReport(LockException reason) {
+	LockException reasonToReport(LockException reason) {
 		boolean busy = reason instanceof LockNotAcquiredException && !this.notDue;
 		boolean storeFailed = reason instanceof LockStoreException && !(reason instanceof InvalidLockStoreException);
 		boolean stopping = this.firing.kind() != Kind.BY_HAND
@@ -386,6 +385,7 @@ public final class JobRun {
 	 * @param exception the exception of the method, or null
 	 * @return a future that never fails
 	 */
+	@Override
 	public CompletableFuture<?> finish(@Nullable Throwable exception) {
 		Begun run = this.begun;
 		if (run == null) {
@@ -437,6 +437,7 @@ public final class JobRun {
 	 * the release: an outer call or a transaction may still hold the lock.
 	 * @return a future that never fails
 	 */
+	@Override
 	public CompletableFuture<?> released() {
 		Begun run = this.begun;
 		if (run == null) {

@@ -16,7 +16,8 @@
  * what remains without the {@code TaskWrappers} of Spring and of tracing agents.
  * <p>
  * <b>A run</b> takes these steps, which package {@code interceptor.call} drives:
- * {@code JobSteps} for a blocking job, and {@code PublisherExecution} for a reactive one.
+ * {@code BlockingSteps} for a blocking job, and {@code PublisherExecution} for a reactive
+ * one.
  * <ol>
  * <li><b>Fire.</b> The scheduler executes the task, and the {@code PlannedTask} creates a
  * {@code Firing} with the due time. The task of a job's own {@code @Scheduled} binds it

@@ -5,19 +5,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
+import io.distributedlock.CallSteps;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
 import io.distributedlock.once.OnceFor.Mark;
 import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
 
 /**
- * One call of a method with {@code onceFor}. It {@link #peek() peeks} before it requests
- * its locks, {@link #check checks} when it has them, and leaves its marks if it succeeds.
+ * One call of a method with {@code onceFor}. It looks for its marks before it requests
+ * its locks and again when it has them, and leaves its marks if it succeeds.
  * <p>
  * Success takes two events if the call is part of its caller's transaction: the
- * {@link #end end} of the method, and the {@link #callerCompleted commit}. They come in
- * any order and on any threads. Each keeps the locks until its stage has completed, so
+ * {@link #finish end} of the method, and the {@link #callerCompleted commit}. They come
+ * in any order and on any threads. Each keeps the locks until its stage has completed, so
  * the marks are there before the next holder looks. If they are not stored by then, the
  * {@link MarkWriter} keeps the locks.
  *
@@ -25,7 +27,7 @@ import org.aopalliance.intercept.MethodInvocation;
  * @hidden
  */
 @InternalApi
-public final class OnceCall {
+public final class OnceCall implements CallSteps {
 
 	private final long start = System.nanoTime();
 
@@ -63,7 +65,8 @@ public final class OnceCall {
 	 * callers that do not wait would skip their work.
 	 * @return a stage that fails only with a {@link DuplicateCallException}
 	 */
-	public CompletableFuture<Void> peek() {
+	@Override
+	public CompletableFuture<Void> prepare() {
 		return this.store.peek(this.marks, this.start);
 	}
 
@@ -73,7 +76,8 @@ public final class OnceCall {
 	 * @return a stage that fails with a {@link DuplicateCallException}, or with the
 	 * failure of the store
 	 */
-	public CompletableFuture<Void> check(List<LockLease> leases) {
+	@Override
+	public CompletableFuture<Void> claim(List<LockLease> leases) {
 		leases.forEach((lease) -> this.leases.put(lease.key(), lease));
 		return this.store.check(this.marks, this.leases, this.start);
 	}
@@ -144,10 +148,15 @@ public final class OnceCall {
 	/**
 	 * Record the end of the method, or of its future or publisher. Does nothing if it has
 	 * not begun.
-	 * @param normally whether it has ended without an exception
+	 * @param exception its exception, or null
 	 * @return a stage that does not fail. The locks must be kept until it completes
 	 */
-	public CompletableFuture<Void> end(boolean normally) {
+	@Override
+	public CompletableFuture<Void> finish(@Nullable Throwable exception) {
+		return end(exception == null);
+	}
+
+	private CompletableFuture<Void> end(boolean normally) {
 		boolean succeeded;
 		synchronized (this) {
 			this.returned = true;
@@ -162,6 +171,7 @@ public final class OnceCall {
 	 * completed. The call has succeeded if its own transaction has committed anyway.
 	 * @return a stage that does not fail. The locks must be kept until it completes
 	 */
+	@Override
 	public CompletableFuture<Void> cancelled() {
 		boolean done;
 		synchronized (this) {

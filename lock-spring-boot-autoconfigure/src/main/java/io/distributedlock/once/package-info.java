@@ -12,17 +12,17 @@
  * {@link io.distributedlock.once.OnceCall} for each call, and leads it through these
  * steps:
  * <ol>
- * <li><b>Peek.</b> {@link io.distributedlock.once.Marks} looks for the marks before the
- * locks are requested, so that a duplicate neither waits for a lock nor holds one. If
+ * <li><b>Prepare.</b> {@link io.distributedlock.once.Marks} looks for the marks before
+ * the locks are requested, so that a duplicate neither waits for a lock nor holds one. If
  * this look fails, the call goes on.
- * <li><b>Check.</b> {@code Marks} looks again under the locks, and this look decides. One
+ * <li><b>Claim.</b> {@code Marks} looks again under the locks, and this look decides. One
  * script cannot both look and acquire, because a mark and its lock are in different slots
  * of a Cluster.
  * <li><b>Run.</b> The call has succeeded when the method has returned and its
  * transaction, or that of its caller, has committed. A
  * {@link io.distributedlock.once.CommitWatch} reports how these transactions end.
- * <li><b>Mark.</b> {@code MarkWriter} stores the marks before the locks are released. If
- * the store fails, it keeps the locks and tries again in the background. It warns of a
+ * <li><b>Finish.</b> {@code MarkWriter} stores the marks before the locks are released.
+ * If the store fails, it keeps the locks and tries again in the background. It warns of a
  * success that it gives up, at the latest when the application context closes.
  * </ol>
  */

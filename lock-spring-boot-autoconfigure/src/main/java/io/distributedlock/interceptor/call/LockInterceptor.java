@@ -124,7 +124,7 @@ public final class LockInterceptor implements MethodInterceptor {
 			return this.publishers.run(invocation, call);
 		}
 		if (method.isOnce()) {
-			return run(invocation, call, new OnceSteps(this.lockOperations, new OnceCall(this.marks, call.marks()),
+			return run(invocation, call, new BlockingSteps(this.lockOperations, new OnceCall(this.marks, call.marks()),
 					invocation, this.completions));
 		}
 		if (!method.isJob()) {
@@ -135,8 +135,8 @@ public final class LockInterceptor implements MethodInterceptor {
 		Consumer<@Nullable Object> endOfWatch = job.watch(this.jobs, firing, Thread.currentThread());
 		Object result = null;
 		try (Firing.Scope ignored = firing.inside().enter()) {
-			result = run(invocation, job.call(),
-					(job.run() != null) ? new JobSteps(this.lockOperations, job.run(), this.completions) : this.steps);
+			result = run(invocation, job.call(), (job.run() != null)
+					? new BlockingSteps(this.lockOperations, job.run(), invocation, this.completions) : this.steps);
 			return result;
 		}
 		finally {
@@ -151,7 +151,7 @@ public final class LockInterceptor implements MethodInterceptor {
 			leases = steps.begin(section, call.specs());
 		}
 		catch (LockException ex) {
-			return handleFailure(steps.reasonToReport(ex), invocation, call);
+			return handleFailure(steps.refused(ex), invocation, call);
 		}
 		LockedMethod method = call.method();
 		Object result;
@@ -202,8 +202,8 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	/**
 	 * The steps before and after the method. An ordinary call only acquires and releases
-	 * its locks. {@link JobSteps} add the record of a job, and {@link OnceSteps} the
-	 * marks of {@code onceFor}.
+	 * its locks. {@link BlockingSteps} add the record of a job or the marks of
+	 * {@code onceFor}.
 	 */
 	static class Steps {
 
@@ -232,7 +232,7 @@ public final class LockInterceptor implements MethodInterceptor {
 		 * failed.
 		 * @throws Throwable an exception that the caller must get instead
 		 */
-		LockException reasonToReport(LockException reason) throws Throwable {
+		LockException refused(LockException reason) throws Throwable {
 			return reason;
 		}
 

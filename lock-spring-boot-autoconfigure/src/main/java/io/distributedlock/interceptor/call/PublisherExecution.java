@@ -1,13 +1,13 @@
 package io.distributedlock.interceptor.call;
 
 import java.util.Objects;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
+import io.distributedlock.CallSteps;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
@@ -16,7 +16,6 @@ import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.job.Firing;
 import io.distributedlock.job.JobRegistry;
-import io.distributedlock.job.JobRun;
 import io.distributedlock.once.Marks;
 import io.distributedlock.once.OnceCall;
 import org.aopalliance.intercept.MethodInvocation;
@@ -79,97 +78,83 @@ final class PublisherExecution {
 
 	Object run(MethodInvocation invocation, LockedCall call) {
 		ReactiveAdapter adapter = call.method().result().adapter();
-		Publisher<?> publisher = call.method().isJob() ? job(invocation, call) : locked(invocation, call);
+		Publisher<?> publisher = call.method().result().many()
+				? Flux.deferContextual((context) -> subscription(invocation, call, context))
+				: Mono.deferContextual((context) -> single(subscription(invocation, call, context)));
 		return (adapter != null) ? adapter.fromPublisher(publisher) : publisher;
 	}
 
-	private Publisher<Object> locked(MethodInvocation invocation, LockedCall call) {
-		LockedResult result = call.method().result();
-		if (call.method().isOnce()) {
-			Flux<Object> runs = Flux.deferContextual((context) -> once(invocation, call, context));
-			return result.many() ? runs : runs.singleOrEmpty();
-		}
-		return result.many() ? many(invocation, call) : one(invocation, call);
+	private static Mono<Object> single(Publisher<Object> values) {
+		return (values instanceof Mono<Object> mono) ? mono : Flux.from(values).singleOrEmpty();
 	}
 
-	private Flux<Object> once(MethodInvocation invocation, LockedCall call, ContextView context) {
-		OnceCall once = new OnceCall(this.marks, call.marks());
-		Function<LockException, Publisher<Object>> refuse = (reason) -> refuse(reason, invocation, call);
+	private Publisher<Object> subscription(MethodInvocation invocation, LockedCall call, ContextView context) {
+		if (!call.method().isJob()) {
+			return locked(invocation, call, call.method().isOnce() ? new OnceCall(this.marks, call.marks()) : null,
+					context);
+		}
+		Firing firing = ReactiveFirings.of(context, this.jobs);
+		JobCall job = JobCall.of(call, this.jobs, firing);
+		Consumer<@Nullable Object> endOfWatch = job.watch(this.jobs, firing, null);
+		return Flux.defer(() -> locked(invocation, job.call(), job.run(), context))
+			.doFinally((signal) -> endOfWatch.accept(null))
+			.contextWrite((outer) -> ReactiveFirings.inside(outer, firing));
+	}
+
+	private Publisher<Object> locked(MethodInvocation invocation, LockedCall call, @Nullable CallSteps steps,
+			ContextView context) {
+		if (steps != null) {
+			return withSteps(invocation, call, steps, context);
+		}
+		return call.method().result().many() ? many(invocation, call, context) : one(invocation, call, context);
+	}
+
+	private Flux<Object> withSteps(MethodInvocation invocation, LockedCall call, CallSteps steps, ContextView context) {
+		Function<LockException, Publisher<Object>> refuse = (reason) -> refuse(reason, invocation, call, steps);
 		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, call, context)), (locks) -> {
 			LockException reason = locks.reason();
 			if (reason != null) {
 				return refuse.apply(reason);
 			}
 			Flux<Object> body = Flux.defer(() -> {
-				once.begin();
-				if (this.scopes != null) {
-					this.scopes.watchCommits(invocation, context, locks.innerScopes(), once);
+				if (steps instanceof OnceCall once) {
+					once.begin();
+					if (this.scopes != null) {
+						this.scopes.watchCommits(invocation, context, locks.innerScopes(), once);
+					}
 				}
 				Publisher<Object> result = body(locks, invocation, call);
 				return call.method().result().many() ? result : Mono.fromDirect(result);
 			});
-			return after(() -> once.check(locks.leases()),
+			return after(() -> steps.claim(locks.leases()),
 					(call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo),
 					(refusal) -> release(locks).thenMany(Flux.defer(() -> refuse.apply(refusal))));
-		}, (locks) -> releaseAfter(() -> once.end(true), locks),
-				(locks, failure) -> beforeFailure(releaseAfter(() -> once.end(false), locks), locks),
-				(locks) -> releaseAfter(once::cancelled, locks));
-		return after(once::peek, locked, refuse);
+		}, (locks) -> Mono.fromCompletionStage(end(locks, steps, () -> steps.finish(null))),
+				(locks, failure) -> beforeFailure(
+						Mono.fromCompletionStage(end(locks, steps, () -> steps.finish(failure))), locks),
+				(locks) -> Mono.fromCompletionStage(end(locks, steps, steps::cancelled)));
+		return after(steps::prepare, locked, refuse);
 	}
 
-	private Mono<?> releaseAfter(Supplier<CompletableFuture<?>> last, SubscriptionLocks locks) {
-		return Mono.fromCompletionStage(locks.releaseAfter(() -> step(last).toFuture()));
-	}
-
-	private Publisher<Object> refuse(LockException reason, MethodInvocation invocation, LockedCall call) {
+	private Publisher<Object> refuse(LockException reason, MethodInvocation invocation, LockedCall call,
+			CallSteps steps) {
 		try {
-			return publisher(this.failures.handle(reason, ((ProxyMethodInvocation) invocation).invocableClone(), call),
-					call);
+			MethodInvocation own = ((ProxyMethodInvocation) invocation).invocableClone();
+			return publisher(this.failures.handle(steps.refused(reason), own, call), call);
 		}
 		catch (Throwable ex) {
 			return Mono.error(ex);
 		}
 	}
 
-	private Publisher<Object> job(MethodInvocation invocation, LockedCall call) {
-		Flux<Object> runs = Flux.deferContextual((context) -> {
-			Firing firing = ReactiveFirings.of(context, this.jobs);
-			JobCall job = JobCall.of(call, this.jobs, firing);
-			Consumer<@Nullable Object> endOfWatch = job.watch(this.jobs, firing, null);
-			return Flux
-				.from((job.run() != null) ? recorded(invocation, job.call(), job.run(), context)
-						: locked(invocation, job.call()))
-				.doFinally((signal) -> endOfWatch.accept(null))
-				.contextWrite((outer) -> ReactiveFirings.inside(outer, firing));
-		});
-		return call.method().result().many() ? runs : runs.singleOrEmpty();
-	}
-
-	private Flux<Object> recorded(MethodInvocation invocation, LockedCall call, JobRun run, ContextView context) {
-		Function<LockException, Publisher<Object>> skip = (reason) -> skipJob(reason, invocation, call, run);
-		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, call, context)), (locks) -> {
-			LockException reason = locks.reason();
-			if (reason != null) {
-				return skip.apply(reason);
-			}
-			Flux<Object> body = Flux.defer(() -> body(locks, invocation, call));
-			return after(() -> run.claim(locks.leases()),
-					(call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo),
-					(refusal) -> release(locks).thenMany(Flux.defer(() -> skip.apply(refusal))));
-		}, (locks) -> endJob(run, locks, null), (locks, failure) -> beforeFailure(endJob(run, locks, failure), locks),
-				(locks) -> endJob(run, locks, new CancellationException()));
-		return after(run::prepare, locked, skip);
-	}
-
-	private Publisher<Object> skipJob(LockException reason, MethodInvocation invocation, LockedCall call, JobRun run) {
-		Throwable earlier = run.earlierFailure();
-		return (earlier != null) ? Mono.error(earlier) : refuse(run.reasonToReport(reason), invocation, call);
-	}
-
-	private Mono<?> endJob(JobRun run, SubscriptionLocks locks, @Nullable Throwable failure) {
-		return step(() -> run.finish(failure)).onErrorComplete()
-			.then(Mono
-				.defer(() -> Mono.fromCompletionStage(locks.releaseBefore(() -> step(run::released).toFuture()))));
+	/**
+	 * Store the outcome of a call, and release its locks. A mark depends on the commit,
+	 * whereas a job records its end at once.
+	 */
+	private CompletionStage<?> end(SubscriptionLocks locks, CallSteps steps, Supplier<CompletableFuture<?>> finish) {
+		Supplier<CompletionStage<?>> store = () -> step(finish).onErrorComplete().toFuture();
+		return (steps instanceof OnceCall) ? locks.releaseAfter(store)
+				: store.get().thenCompose((stored) -> locks.releaseBefore(() -> step(steps::released).toFuture()));
 	}
 
 	/**
@@ -195,31 +180,26 @@ final class PublisherExecution {
 		return Mono.defer(() -> Mono.fromFuture(Futures.attempt(() -> step.get()), true)).publishOn(this.threads);
 	}
 
-	private Mono<Object> one(MethodInvocation invocation, LockedCall call) {
-		return Mono.deferContextual((context) -> {
-			Cancellation cancellation = new Cancellation();
-			return Mono.usingWhen(acquire(invocation, call, context, cancellation::delivered), (locks) -> {
-				Mono<Object> body = Mono.fromDirect(body(locks, invocation, call));
-				return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
-			}, PublisherExecution::release, (locks, failure) -> {
-				// After a loss, a Mono may still work under its other locks
-				boolean mayWork = locks.isInterrupted() && !call.method().result().isSuspending();
-				return beforeFailure(mayWork ? Mono.fromCompletionStage(cancellation.release()) : release(locks),
-						locks);
-			}, PublisherExecution::release).doFinally(cancellation::ended);
-		});
+	private Mono<Object> one(MethodInvocation invocation, LockedCall call, ContextView context) {
+		Cancellation cancellation = new Cancellation();
+		return Mono.usingWhen(acquire(invocation, call, context, cancellation::delivered), (locks) -> {
+			Mono<Object> body = Mono.fromDirect(body(locks, invocation, call));
+			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
+		}, PublisherExecution::release, (locks, failure) -> {
+			// After a loss, a Mono may still work under its other locks
+			boolean mayWork = locks.isInterrupted() && !call.method().result().isSuspending();
+			return beforeFailure(mayWork ? Mono.fromCompletionStage(cancellation.release()) : release(locks), locks);
+		}, PublisherExecution::release).doFinally(cancellation::ended);
 	}
 
-	private Flux<Object> many(MethodInvocation invocation, LockedCall call) {
-		return Flux.deferContextual((context) -> {
-			Cancellation cancellation = new Cancellation();
-			return Flux.usingWhen(acquire(invocation, call, context, cancellation::delivered), (locks) -> {
-				Flux<Object> body = Flux.from(body(locks, invocation, call));
-				return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
-			}, PublisherExecution::release, (locks, failure) -> beforeFailure(release(locks), locks),
-					PublisherExecution::release)
-				.doFinally(cancellation::ended);
-		});
+	private Flux<Object> many(MethodInvocation invocation, LockedCall call, ContextView context) {
+		Cancellation cancellation = new Cancellation();
+		return Flux.usingWhen(acquire(invocation, call, context, cancellation::delivered), (locks) -> {
+			Flux<Object> body = Flux.from(body(locks, invocation, call));
+			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
+		}, PublisherExecution::release, (locks, failure) -> beforeFailure(release(locks), locks),
+				PublisherExecution::release)
+			.doFinally(cancellation::ended);
 	}
 
 	/**

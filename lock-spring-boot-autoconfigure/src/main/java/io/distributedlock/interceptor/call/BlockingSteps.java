@@ -6,6 +6,8 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
+import io.distributedlock.CallSteps;
+import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockOperations;
@@ -21,11 +23,12 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * The steps around one blocking call of a method with {@code onceFor}.
+ * Takes the {@link CallSteps} of a job or of {@code onceFor} on the thread of the caller.
+ * Only the outcome of a {@link OnceCall} depends on the transactions of that thread.
  */
-final class OnceSteps extends LockInterceptor.Steps {
+final class BlockingSteps extends LockInterceptor.Steps {
 
-	private final OnceCall call;
+	private final CallSteps call;
 
 	private final MethodInvocation invocation;
 
@@ -33,7 +36,7 @@ final class OnceSteps extends LockInterceptor.Steps {
 
 	private @Nullable Runnable endOfWatch;
 
-	OnceSteps(SingletonSupplier<LockOperations> lockOperations, OnceCall call, MethodInvocation invocation,
+	BlockingSteps(SingletonSupplier<LockOperations> lockOperations, CallSteps call, MethodInvocation invocation,
 			Executor completions) {
 		super(lockOperations);
 		this.call = call;
@@ -43,21 +46,28 @@ final class OnceSteps extends LockInterceptor.Steps {
 
 	@Override
 	List<LockLease> begin(LockedSection section, List<LockSpec> specs) {
-		LockThreads.refuseToBlock(specs.get(0).key(), "Let the @DistributedLock method return a Mono or Flux.");
-		await(this.call.peek());
+		LockThreads.refuseToBlock(specs.get(0).key(), "Let the locked method return a Mono or Flux.");
+		await(this.call.prepare());
 		List<LockLease> leases = super.begin(section, specs);
 		if (leases.isEmpty()) {
 			return leases;
 		}
 		try {
-			await(this.call.check(leases));
-			this.endOfWatch = this.call.beginOnThread(this.invocation);
+			await(this.call.claim(leases));
+			if (this.call instanceof OnceCall once) {
+				this.endOfWatch = once.beginOnThread(this.invocation);
+			}
 			return leases;
 		}
 		catch (Throwable ex) {
-			// Discard the unused locks. A release would keep them until the transaction
-			// of the duplicate has ended
-			Futures.allOf(leases.stream().map(ThreadBoundLease::discardAsync)).join();
+			if (this.call instanceof OnceCall) {
+				// A release would keep the locks until the transaction of the duplicate
+				// has ended
+				Futures.allOf(leases.stream().map(ThreadBoundLease::discardAsync)).join();
+			}
+			else {
+				release(leases, ex);
+			}
 			throw ex;
 		}
 	}
@@ -78,20 +88,28 @@ final class OnceSteps extends LockInterceptor.Steps {
 	}
 
 	@Override
+	LockException refused(LockException reason) throws Throwable {
+		return this.call.refused(reason);
+	}
+
+	@Override
 	void end(List<LockLease> leases, @Nullable Object future, @Nullable Throwable failure) {
 		try {
 			endWatch();
-			this.call.end(failure == null && JobCall.failureIn(future) == null).join();
+			await(this.call.finish((failure != null) ? failure : JobCall.failureIn(future)));
 		}
 		finally {
 			release(leases, failure);
 		}
+		await(this.call.released());
 	}
 
 	@Override
 	void leaveThread() {
 		endWatch();
-		this.call.expectSuccess();
+		if (this.call instanceof OnceCall once) {
+			once.expectSuccess();
+		}
 	}
 
 	private void endWatch() {
@@ -102,11 +120,12 @@ final class OnceSteps extends LockInterceptor.Steps {
 
 	@Override
 	CompletionStage<?> endAsync(LockLeases leases, @Nullable Throwable failure) {
-		CompletableFuture<Void> marked = Futures.attempt(() -> this.call.end(failure == null));
-		return marked.handle((done, unexpected) -> leases)
-			// The caller's stages must not run on a thread of the store
+		// Neither wrapped leases nor the caller's stages may run on a thread of the store
+		CompletableFuture<?> finished = Futures.attempt(() -> this.call.finish(failure));
+		return finished.handle((done, unexpected) -> leases)
 			.thenComposeAsync(LockLeases::releaseAsync, this.completions)
-			.thenCompose((released) -> marked);
+			.thenCompose((outcomes) -> this.call.released())
+			.thenComposeAsync((done) -> finished, this.completions);
 	}
 
 }
