@@ -19,11 +19,14 @@ import io.distributedlock.InternalApi;
 public final class BriefWait {
 
 	/**
+	 * How long the wait lasts at most.
+	 */
+	public static final Duration LIMIT = Duration.ofMillis(100);
+
+	/**
 	 * Continues after a time limit, even if locked code occupies all other pools.
 	 */
 	private static final Executor THREADS = CompletionThreads.create();
-
-	private static final Duration LIMIT = Duration.ofMillis(100);
 
 	private BriefWait() {
 	}

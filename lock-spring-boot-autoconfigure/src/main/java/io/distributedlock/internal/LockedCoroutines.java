@@ -14,6 +14,7 @@ import kotlin.coroutines.AbstractCoroutineContextElement;
 import kotlin.coroutines.Continuation;
 import kotlin.coroutines.ContinuationInterceptor;
 import kotlin.coroutines.CoroutineContext;
+import kotlin.coroutines.EmptyCoroutineContext;
 import kotlin.coroutines.jvm.internal.CoroutineStackFrame;
 import kotlin.jvm.functions.Function2;
 import kotlinx.coroutines.Dispatchers;
@@ -214,8 +215,13 @@ public final class LockedCoroutines {
 		}
 
 		@Override
+		@SuppressWarnings("unchecked")
 		public <R> R fold(R initial, Function2<? super R, ? super Element, ? extends R> operation) {
-			return this.elements.fold(initial, operation);
+			R result = this.elements.fold(initial, operation);
+			// A context with a CopyableThreadContextElement is rebuilt from its elements,
+			// which would drop the watcher
+			return (initial instanceof EmptyCoroutineContext && result instanceof CoroutineContext copy)
+					? (R) new LockedContext(copy, this.watcher) : result;
 		}
 
 		@Override

@@ -13,6 +13,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
 
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -66,7 +68,15 @@ class InheritedThreadLocalsTests {
 
 	@Test
 	void monoWithOnceForInheritsNoTenant() {
-		assertNoTenant(this.context.getBean(Orders.class).payOnce().toFuture(), this.application);
+		// A subscription leaves a thread that must not block, which here has the tenant
+		Scheduler eventLoop = Schedulers.newSingle("event-loop");
+		try {
+			assertNoTenant(this.context.getBean(Orders.class).payOnce().subscribeOn(eventLoop).toFuture(),
+					this.application);
+		}
+		finally {
+			eventLoop.dispose();
+		}
 	}
 
 	@Test

@@ -12,8 +12,11 @@ import io.distributedlock.kotlin.executeAndAwait
 import io.distributedlock.kotlin.withLock
 import io.distributedlock.testsupport.Patience.await
 import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.CopyableThreadContextElement
 import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.DelicateCoroutinesApi
 import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.ExperimentalCoroutinesApi
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.asContextElement
@@ -43,6 +46,7 @@ import org.junit.jupiter.api.Timeout
 import org.junit.jupiter.api.extension.ExtendWith
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.EnumSource
+import org.junit.jupiter.params.provider.ValueSource
 import org.springframework.aop.framework.ProxyFactory
 import org.springframework.boot.test.system.CapturedOutput
 import org.springframework.boot.test.system.OutputCaptureExtension
@@ -51,6 +55,8 @@ import org.springframework.context.annotation.AnnotationConfigApplicationContext
 import java.time.Duration
 import java.util.concurrent.CompletableFuture
 import java.util.concurrent.TimeUnit
+import kotlin.coroutines.AbstractCoroutineContextElement
+import kotlin.coroutines.CoroutineContext
 
 /** Tests that a lock outlasts the cancelled coroutines of its call, and changes nothing else about them. */
 @Timeout(60)
@@ -95,6 +101,36 @@ class CancelledCoroutinesTests {
 		runBlocking {
 			locked(form) { cancelOnceBegun { ledger.book { write() } } }
 			assertHeldUntilTheWorkEnds(form)
+		}
+
+	@ParameterizedTest
+	@EnumSource(names = ["ANNOTATION", "BLOCK"])
+	fun lockOutlastsWorkInACopiedContext(form: Form) =
+		runBlocking {
+			cancelOnceBegun { locked(form) { withContext(Copyable()) { ledger.book { write() } } } }
+			assertHeldUntilTheWorkEnds(form)
+		}
+
+	@Test
+	fun lockOutlastsAChildThatCopiesTheContextOfTheCaller() =
+		runBlocking(Copyable()) {
+			cancelOnceBegun { locked(Form.BLOCK) { coroutineScope { launch { ledger.book { write() } } } } }
+			assertHeldUntilTheWorkEnds(Form.BLOCK)
+		}
+
+	@ParameterizedTest
+	@ValueSource(booleans = [false, true])
+	fun successIsMarkedWhileCancelledWorkGoesOn(lost: Boolean) =
+		runBlocking {
+			wallet.depositOnce { cancelOnceBegun { ledger.book { write() } } }
+			if (lost) {
+				locks.forceRelease(lock.key())
+			}
+			assertThat(runCatching { wallet.depositOnce { } }.exceptionOrNull())
+				.isInstanceOf(DuplicateCallException::class.java)
+			if (!lost) {
+				assertHeldUntilTheWorkEnds(Form.ONCE)
+			}
 		}
 
 	@Test
@@ -317,6 +353,24 @@ class CancelledCoroutinesTests {
 		ONCE,
 		JOB(locks = listOf(LockSpec.of("settlement", 1))),
 		FLOW,
+	}
+
+	@OptIn(DelicateCoroutinesApi::class, ExperimentalCoroutinesApi::class)
+	class Copyable :
+		AbstractCoroutineContextElement(Copyable),
+		CopyableThreadContextElement<Unit> {
+		override fun updateThreadContext(context: CoroutineContext) = Unit
+
+		override fun restoreThreadContext(
+			context: CoroutineContext,
+			oldState: Unit,
+		) = Unit
+
+		override fun copyForChild() = Copyable()
+
+		override fun mergeForChild(overwritingElement: CoroutineContext.Element) = overwritingElement
+
+		companion object : CoroutineContext.Key<Copyable>
 	}
 
 	open class Ledger {

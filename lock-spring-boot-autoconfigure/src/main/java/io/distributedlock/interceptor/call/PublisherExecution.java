@@ -11,6 +11,7 @@ import io.distributedlock.CallSteps;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
+import io.distributedlock.LockThreads;
 import io.distributedlock.internal.BriefWait;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
@@ -52,6 +53,8 @@ final class PublisherExecution {
 
 	private final Marks marks;
 
+	private final CancelledCalls cancelled;
+
 	/**
 	 * Not one of Reactor's schedulers, whose few threads inherit thread-locals.
 	 */
@@ -66,14 +69,17 @@ final class PublisherExecution {
 	 * transactions
 	 * @param jobs records the runs of jobs, or null if the context has no such bean
 	 * @param marks the marks of {@code onceFor}
+	 * @param cancelled the cancelled calls that are about to release their locks
 	 */
 	PublisherExecution(SingletonSupplier<LockOperations> lockOperations, FailureDispatcher failures,
-			SubscriptionScope.@Nullable Finder scopes, @Nullable JobRegistry jobs, Marks marks) {
+			SubscriptionScope.@Nullable Finder scopes, @Nullable JobRegistry jobs, Marks marks,
+			CancelledCalls cancelled) {
 		this.lockOperations = lockOperations;
 		this.failures = failures;
 		this.scopes = scopes;
 		this.jobs = jobs;
 		this.marks = marks;
+		this.cancelled = cancelled;
 	}
 
 	Object run(MethodInvocation invocation, LockedCall call) {
@@ -103,15 +109,23 @@ final class PublisherExecution {
 
 	private Publisher<Object> locked(MethodInvocation invocation, LockedCall call, @Nullable CallSteps steps,
 			ContextView context) {
+		Publisher<Object> locked;
 		if (steps != null) {
-			return withSteps(invocation, call, steps, context);
+			locked = withSteps(invocation, call, steps, context);
 		}
-		return call.method().result().many() ? many(invocation, call, context) : one(invocation, call, context);
+		else {
+			locked = call.method().result().many() ? many(invocation, call, context) : one(invocation, call, context);
+		}
+		CompletableFuture<?> briefWait = this.cancelled.waitOf(call, SubscriptionLocks.holdsIn(context));
+		return (briefWait != null) ? step(() -> briefWait).thenMany(locked) : locked;
 	}
 
 	private Flux<Object> withSteps(MethodInvocation invocation, LockedCall call, CallSteps steps, ContextView context) {
 		Function<LockException, Publisher<Object>> refuse = (reason) -> refuse(reason, invocation, call, steps);
-		Flux<Object> locked = Flux.usingWhen(Mono.defer(() -> acquire(invocation, call, context)), (locks) -> {
+		Cancellation cancellation = new Cancellation((locks) -> end(locks, steps, steps::cancelled));
+		Mono<SubscriptionLocks> acquisition = Mono
+			.defer(() -> acquire(invocation, call, context, cancellation::delivered));
+		Flux<Object> locked = Flux.usingWhen(acquisition, (locks) -> {
 			LockException reason = locks.reason();
 			if (reason != null) {
 				return refuse.apply(reason);
@@ -132,7 +146,8 @@ final class PublisherExecution {
 		}, (locks) -> Mono.fromCompletionStage(end(locks, steps, () -> steps.finish(null))),
 				(locks, failure) -> beforeFailure(
 						Mono.fromCompletionStage(end(locks, steps, () -> steps.finish(failure))), locks),
-				(locks) -> Mono.fromCompletionStage(end(locks, steps, steps::cancelled)));
+				cancellation::cancel)
+			.doFinally(cancellation::ended);
 		return after(steps::prepare, locked, refuse);
 	}
 
@@ -154,7 +169,7 @@ final class PublisherExecution {
 	private CompletionStage<?> end(SubscriptionLocks locks, CallSteps steps, Supplier<CompletableFuture<?>> finish) {
 		Supplier<CompletionStage<?>> store = () -> step(finish).onErrorComplete().toFuture();
 		return (steps instanceof OnceCall) ? locks.releaseAfter(store)
-				: store.get().thenCompose((stored) -> locks.releaseBefore(() -> step(steps::released).toFuture()));
+				: locks.releaseBetween(store, () -> step(steps::released).toFuture());
 	}
 
 	/**
@@ -173,15 +188,20 @@ final class PublisherExecution {
 	}
 
 	/**
-	 * Take a step of a job or of {@code onceFor}, and continue on another thread. The
-	 * step may end on a thread of the store, which must not run code of the application.
+	 * Take a step, and continue on another thread, because it may end on a thread of the
+	 * store, which must not run code of the application. A step that is already complete
+	 * keeps a thread that may block, so that a test in virtual time stays on its thread.
 	 */
 	private Mono<?> step(Supplier<CompletableFuture<?>> step) {
-		return Mono.defer(() -> Mono.fromFuture(Futures.attempt(() -> step.get()), true)).publishOn(this.threads);
+		return Mono.defer(() -> {
+			CompletableFuture<?> end = Futures.attempt(() -> step.get());
+			Mono<?> ended = Mono.fromFuture(end, true);
+			return (end.isDone() && !LockThreads.mustNotBlock()) ? ended : ended.publishOn(this.threads);
+		});
 	}
 
 	private Mono<Object> one(MethodInvocation invocation, LockedCall call, ContextView context) {
-		Cancellation cancellation = new Cancellation();
+		Cancellation cancellation = new Cancellation(SubscriptionLocks::release);
 		return Mono.usingWhen(acquire(invocation, call, context, cancellation::delivered), (locks) -> {
 			Mono<Object> body = Mono.fromDirect(body(locks, invocation, call));
 			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
@@ -189,26 +209,16 @@ final class PublisherExecution {
 			// After a loss, a Mono may still work under its other locks
 			boolean mayWork = locks.isInterrupted() && !call.method().result().isSuspending();
 			return beforeFailure(mayWork ? Mono.fromCompletionStage(cancellation.release()) : release(locks), locks);
-		}, PublisherExecution::release).doFinally(cancellation::ended);
+		}, cancellation::cancel).doFinally(cancellation::ended);
 	}
 
 	private Flux<Object> many(MethodInvocation invocation, LockedCall call, ContextView context) {
-		Cancellation cancellation = new Cancellation();
+		Cancellation cancellation = new Cancellation(SubscriptionLocks::release);
 		return Flux.usingWhen(acquire(invocation, call, context, cancellation::delivered), (locks) -> {
 			Flux<Object> body = Flux.from(body(locks, invocation, call));
 			return (call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo);
-		}, PublisherExecution::release, (locks, failure) -> beforeFailure(release(locks), locks),
-				PublisherExecution::release)
+		}, PublisherExecution::release, (locks, failure) -> beforeFailure(release(locks), locks), cancellation::cancel)
 			.doFinally(cancellation::ended);
-	}
-
-	/**
-	 * Acquire the locks of a call that takes a {@link #step} before its body. The body
-	 * then begins on another thread, so the call needs no {@link Cancellation}.
-	 */
-	private Mono<SubscriptionLocks> acquire(MethodInvocation invocation, LockedCall call, ContextView context) {
-		return acquire(invocation, call, context, (locks) -> {
-		});
 	}
 
 	private Mono<SubscriptionLocks> acquire(MethodInvocation invocation, LockedCall call, ContextView context,
@@ -289,14 +299,27 @@ final class PublisherExecution {
 	}
 
 	/**
-	 * Releases the locks if {@code usingWhen} ignores a cancellation. It does so after
-	 * the body has thrown a {@link LinkageError} while it was subscribed to, which
-	 * Reactor does not signal. The release waits until the locks have been delivered,
-	 * because the body may work on the delivering thread until then.
+	 * Releases the locks of a cancelled subscription, even if {@code usingWhen} ignores
+	 * the cancellation. It does so after the body has thrown a {@link LinkageError} while
+	 * it was subscribed to, which Reactor does not signal. The release then waits until
+	 * the locks have been delivered, because the body may work on the delivering thread
+	 * until then.
 	 */
-	private static final class Cancellation {
+	private final class Cancellation {
 
 		private final CompletableFuture<SubscriptionLocks> locks = new CompletableFuture<>();
+
+		private final Function<SubscriptionLocks, CompletionStage<?>> end;
+
+		Cancellation(Function<SubscriptionLocks, CompletionStage<?>> end) {
+			this.end = end;
+		}
+
+		Mono<?> cancel(SubscriptionLocks held) {
+			CompletionStage<?> released = this.end.apply(held);
+			held.passOnBriefWait(PublisherExecution.this.cancelled, released);
+			return Mono.fromCompletionStage(released);
+		}
 
 		void delivered(SubscriptionLocks delivered) {
 			this.locks.complete(delivered);
@@ -309,7 +332,7 @@ final class PublisherExecution {
 		}
 
 		CompletionStage<?> release() {
-			return this.locks.thenCompose(SubscriptionLocks::release);
+			return this.locks.thenCompose(this.end::apply);
 		}
 
 	}

@@ -119,9 +119,13 @@ final class SubscriptionLocks {
 	static Mono<SubscriptionLocks> acquire(LockOperations operations, Scheduler threads, LockedCall call,
 			ContextView context, @Nullable SubscriptionScope scope, boolean keep,
 			SubscriptionScope.@Nullable InnerScopes innerScopes, Consumer<SubscriptionLocks> delivered) {
-		Map<String, ReactiveHold> outer = context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
+		Map<String, ReactiveHold> outer = holdsIn(context);
 		return Mono.create((sink) -> new SubscriptionLocks(operations, threads, call, outer, scope, keep, innerScopes)
 			.acquire(sink, delivered));
+	}
+
+	static Map<String, ReactiveHold> holdsIn(ContextView context) {
+		return context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
 	}
 
 	private void acquire(MonoSink<SubscriptionLocks> sink, Consumer<SubscriptionLocks> delivered) {
@@ -488,42 +492,57 @@ final class SubscriptionLocks {
 	}
 
 	/**
+	 * Let the next call wait for a release that cancelled coroutines may postpone.
+	 */
+	void passOnBriefWait(CancelledCalls cancelled, CompletionStage<?> released) {
+		if (this.coroutines != null) {
+			cancelled.add(this.call, this.outer, released);
+		}
+	}
+
+	/**
 	 * Release all locks, or only leave those that other subscriptions still hold. Further
 	 * calls do nothing.
 	 * @return a stage that completes after the release, or before it if the release must
 	 * wait for a coroutine or transaction that the subscription has abandoned
 	 */
 	CompletionStage<?> release() {
-		return this.releasing.compareAndSet(false, true) ? afterWork(() -> leave(true))
-				: CompletableFuture.completedStage(null);
+		return ifFirst(() -> afterCoroutines(() -> afterInnerScopes(() -> leave(true))));
 	}
 
 	/**
 	 * Release all locks like {@link #release()}, after a step that needs the outcome of
-	 * the inner scopes.
+	 * the inner scopes. The step does not wait for cancelled coroutines, because the
+	 * caller gets its result before they have ended.
 	 */
-	CompletionStage<?> releaseAfter(Supplier<CompletionStage<?>> last) {
-		return afterWork(() -> last.get().handle((done, failure) -> true).thenCompose(this::leave));
+	CompletionStage<?> releaseAfter(Supplier<CompletionStage<?>> step) {
+		return ifFirst(
+				() -> afterInnerScopes(() -> step.get().thenCompose((done) -> afterCoroutines(() -> leave(true)))));
 	}
 
 	/**
-	 * Release all locks like {@link #release()}, and then take a step that must follow
-	 * the release, even if that is postponed.
+	 * Take a step at once, release all locks like {@link #release()}, and then take
+	 * another step, even if the release is postponed.
 	 */
-	CompletionStage<?> releaseBefore(Supplier<CompletionStage<?>> next) {
-		return afterWork(() -> leave(true).thenCompose((left) -> next.get()));
+	CompletionStage<?> releaseBetween(Supplier<CompletionStage<?>> first, Supplier<CompletionStage<?>> last) {
+		Supplier<CompletionStage<?>> release = () -> leave(true).thenCompose((left) -> last.get());
+		return ifFirst(() -> first.get().thenCompose((done) -> afterCoroutines(() -> afterInnerScopes(release))));
+	}
+
+	private CompletionStage<?> ifFirst(Supplier<CompletionStage<?>> release) {
+		return this.releasing.compareAndSet(false, true) ? release.get() : CompletableFuture.completedStage(null);
 	}
 
 	SubscriptionScope.@Nullable InnerScopes innerScopes() {
 		return this.innerScopes;
 	}
 
-	private CompletionStage<?> afterWork(Supplier<CompletionStage<?>> end) {
+	private CompletionStage<?> afterCoroutines(Supplier<CompletionStage<?>> end) {
 		LockedCoroutines watched = this.coroutines;
 		if (watched == null) {
-			return afterInnerScopes(end);
+			return end.get();
 		}
-		CompletionStage<?> released = watched.outlast(() -> afterInnerScopes(end));
+		CompletionStage<?> released = watched.outlast(end);
 		return this.interrupted ? CompletableFuture.completedStage(null) : released;
 	}
 
