@@ -102,7 +102,7 @@ class CancelledCallsTests {
 					}
 				}
 			cleanUp.complete(Unit)
-			assertThat(select { calls.forEach { call -> call.onAwait { it } } })
+			assertThat(select<Throwable?> { calls.forEach { call -> call.onAwait { it } } })
 				.isInstanceOf(LockNotAcquiredException::class.java)
 			holding.await()
 			calls.forEach { it.cancelAndJoin() }
