@@ -74,6 +74,11 @@ class StoredStateUpgradeIntegrationTests {
 		return release.is("2866b218") ? Stream.of("redis") : Stream.empty();
 	}
 
+	static Stream<String> storesForOwedRuns() {
+		// This is the first release that stores which run is owed
+		return release.is("d5cecf51") ? Stream.of("redis") : Stream.empty();
+	}
+
 	@BeforeParameterizedClassInvocation
 	static void startProcesses(String commit, @TempDir Path directory) throws Exception {
 		release = new EarlierVersion(commit, StoredStateApplication.class);
@@ -176,6 +181,21 @@ class StoredStateUpgradeIntegrationTests {
 		assertThat(deployment.journal().verifiedSections("report")).extracting(Section::side)
 			.containsExactly("old", "new", "old");
 		assertThat((String) deployment.redis().cli("GET", "lock:{report}:job")).contains("error=", "owed=");
+	}
+
+	@ParameterizedTest(allowZeroInvocations = true)
+	@MethodSource("storesForOwedRuns")
+	void runThatAReleaseOwesIsRetriedAfterTheDeployment(String store) throws Exception {
+		String afterDueTime = deployment.startJobs(store, "distributed-lock.locks.report.retry-for=60s").toString();
+		deployment.tell("old", "run-jobs", afterDueTime);
+		deployment.tell("old", "stop");
+		assertThat((String) deployment.redis().cli("GET", "lock:{report}:job")).contains("error=", "owed=");
+		deployment.tell("new", "run-jobs", afterDueTime);
+		RollingUpgradeIntegrationTests.await("the retry",
+				() -> deployment.lastRun("new", "report").contains("outcome=succeeded"));
+		assertThat(deployment.journal().verifiedSections("report")).extracting(Section::side)
+			.startsWith("old")
+			.containsOnlyOnce("new");
 	}
 
 	/**
