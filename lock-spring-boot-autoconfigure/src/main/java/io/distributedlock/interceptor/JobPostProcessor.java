@@ -2,6 +2,7 @@ package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.interceptor.call.LockInterceptor;
@@ -39,6 +40,8 @@ public final class JobPostProcessor implements BeanPostProcessor, AopInfrastruct
 
 	private final JobRegistry jobs;
 
+	private final MethodInterceptor capture = this::capture;
+
 	/**
 	 * Create a post-processor.
 	 * @param jobs the jobs of the application context
@@ -49,6 +52,11 @@ public final class JobPostProcessor implements BeanPostProcessor, AopInfrastruct
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
+		Object inner = AopProxyUtils.getSingletonTarget(bean);
+		if (inner != null) {
+			// The advice that changes the thread may be in an inner proxy
+			postProcessAfterInitialization(inner, beanName);
+		}
 		LockAdvisor lock = findLockAdvisor(bean);
 		if (lock == null || !(bean instanceof Advised proxy) || proxy.isFrozen()) {
 			return bean;
@@ -63,11 +71,13 @@ public final class JobPostProcessor implements BeanPostProcessor, AopInfrastruct
 			}
 
 		};
-		if (AopUtils.canApply(jobs, type)) {
+		// An inner proxy already has the advice if it is a bean itself
+		if (AopUtils.canApply(jobs, type)
+				&& Stream.of(proxy.getAdvisors()).limit(1).map(Advisor::getAdvice).noneMatch(this.capture::equals)) {
 			int position = proxy.indexOf(lock);
 			proxy.addAdvisor((position >= 0) ? position : proxy.getAdvisorCount(),
 					new DefaultPointcutAdvisor(jobs, (MethodInterceptor) JobPostProcessor::restore));
-			proxy.addAdvisor(0, new DefaultPointcutAdvisor(jobs, (MethodInterceptor) this::capture));
+			proxy.addAdvisor(0, new DefaultPointcutAdvisor(jobs, this.capture));
 		}
 		return bean;
 	}

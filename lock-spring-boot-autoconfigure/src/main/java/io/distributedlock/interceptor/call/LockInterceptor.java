@@ -118,6 +118,9 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	@Override
 	public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
+		if (InnerProxies.lockOnAnotherThread(invocation)) {
+			return invocation.proceed();
+		}
 		LockedMethod method = findMethod(invocation);
 		if (method.isDisabled()) {
 			method.passLeases(invocation, List.of());
