@@ -537,6 +537,7 @@
 			<id>full</id>
 			<modules>
 				<module>docs/recipes/batch</module>
+				<module>docs/recipes/security</module>
 				<module>lock-spring-boot-starter/neighbours</module>
 			</modules>
 			<properties>

@@ -37,7 +37,7 @@ management:
   endpoint:
     locks:
       # Lets the page release locks by force. A real application keeps the default, read-only, or lets only operators
-      # with a login use this endpoint: with Spring Security, and over a management.server.port of its own
+      # use this endpoint: see docs/operations/endpoint.md#protecting-the-endpoint
       access: unrestricted
     health:
       # Good for trying things out; a real application shows details to authorized users only

@@ -17,7 +17,8 @@ public final class RecipesDocument {
 
 	public static String read() {
 		return read("recipes.md", "reference/spring-batch.md", "migration.md", "reference/migration-tables.md",
-				"getting-started.md", "advice-order.md", "listeners.md", "reference/listener-setups.md");
+				"getting-started.md", "advice-order.md", "listeners.md", "reference/listener-setups.md",
+				"operations/endpoint.md");
 	}
 
 	static String read(String... pages) {
