@@ -13,71 +13,40 @@ import org.intellij.lang.annotations.Language;
 import org.springframework.aot.hint.annotation.Reflective;
 
 /**
- * Runs a method under a lock that every instance of the application respects.
+ * Makes calls with the same key run one at a time, across all instances of the
+ * application.
+ *
+ * <pre class="code">
+ * &#064;DistributedLock(name = "order", key = "#orderId")
+ * &#064;Transactional
+ * public Receipt pay(String orderId) { ... }
+ * </pre>
  * <p>
- * The lock is taken before the method, and before a transaction on the same method
- * begins. It is released after both have ended.
+ * <b>Call the method from another bean.</b> As with {@code @Transactional},
+ * self-invocation bypasses Spring's proxy, and takes no lock. To lock such code, use
+ * {@link LockOperations}.
  * <p>
- * On a type, the annotation applies to every method of that type, including inherited
- * ones. An annotation on a method replaces that of the type. The annotation can be used
- * as a meta-annotation with {@code @AliasFor}, and it can be repeated.
+ * The lock is acquired before the method's transaction begins, renewed while the method
+ * runs, and released after the commit. By default, a second caller waits up to
+ * {@linkplain #waitTime() 5 seconds} for its turn, and otherwise gets a
+ * {@link LockNotAcquiredException}. To reject a duplicate call, add {@link #onceFor()}. A
+ * holder can lose its lock in a long pause or a Redis failover, so add {@link #fenced()}
+ * for money or stock.
  * <p>
- * Several locks on one method are always taken in the {@code String} order of their whole
- * keys, in which {@code Z} precedes {@code a}, so that two methods cannot deadlock. A
- * waiter keeps the earlier locks, so waiters for a later lock can use up the
- * {@link #permits() permits} of an earlier one. A call may have up to 100,000 keys. Each
- * needs about 0.75 KB of heap, or 1.5 KB in an asynchronous call, and another 1.2 KB if
- * it is observed. A call whose keys cannot fit into the heap is refused. A call with many
- * keys can time out if another caller locks the same keys one after the other, because it
- * may have to wait for that caller again at each key. If a lock without renewal runs out
- * while the call waits for its other locks, it is taken again before the method starts.
- * In a reactive transaction that is impossible, and the call fails.
+ * A method that returns a future or a publisher holds the lock until that has ended, and
+ * a Kotlin {@code suspend} function until it returns. See {@code docs/asynchronous.md}.
  * <p>
- * A method that returns a future or a publisher (of Reactor, RxJava, or another type that
- * Spring adapts) holds the lock until the future or publisher has ended. A suspending
- * function of Kotlin holds it until it returns. Each subscription to a publisher takes
- * the lock anew, without blocking the thread of the subscriber. A publisher's
- * {@code doOnTerminate} and {@code doOnCancel} run under the lock, but its
- * {@code doFinally} and {@code doAfterTerminate} can run after the release.
- * <p>
- * If an {@code @Async} method has returned a plain {@code Future}, interrupting its
- * thread does not release the lock, because the task behind that future is still running.
- * A cancelled call keeps its lock until its cancelled coroutines and its reactive
- * transaction have ended, for at most 30 seconds each. If a nested {@code REQUIRES_NEW}
- * transaction is just committing, Spring may never report that end.
+ * To take several locks, repeat the annotation, or use a collection as the key. On a
+ * type, the annotation applies to all methods that have none of their own, including
+ * inherited ones. It also works as a meta-annotation, with {@code @AliasFor}.
  * <p>
  * A last parameter of type {@link LockLease} receives the lease. If there may be several
  * locks, its type is {@link LockLeases}. Callers pass null. The parameter is null in the
  * method if it runs without its lock.
  * <p>
- * The properties {@code distributed-lock.locks.<name>.*} take precedence over the
- * attributes of the locks with that name.
- * <p>
- * Only calls through the Spring proxy are locked. For calls within the class, use
- * {@link LockOperations}.
- * <p>
- * The application does not start if an annotation has one of these mistakes:
- * <ul>
- * <li>an invalid expression, an unknown parameter, or a property that the type of a
- * parameter does not have;
- * <li>values that are joined without a separator ({@code #a + #b}), even numbers;
- * <li>a {@code ::} in the key of a lock without a name;
- * <li>a parameter in a place where it is not evaluated, as in
- * <code>name = "order-#{#id}"</code> or {@code key = "'order:#id'"};
- * <li>an invalid time, or permits that are out of range or combined with
- * {@link LockMode#SHARED};
- * <li>a fallback method that is missing or has the wrong signature;
- * <li>{@code SKIP} on a method with a primitive or non-null return type;
- * <li>a method that no proxy can intercept: a private, static or final one, or a
- * package-private one in a superclass of another package;
- * <li>a method that the container calls without the proxy, such as a
- * {@code @PostConstruct} method. Listen for the {@code ApplicationReadyEvent} instead;
- * <li>a {@code @Bean} method that returns a function, such as a {@code Consumer} or
- * {@code Runnable}. A lock on any {@code @Bean} method covers only the creation of the
- * bean, so annotate the method that does the work;
- * <li>a result that does its work after the method has returned, such as a
- * {@code Stream}.
- * </ul>
+ * The properties {@code distributed-lock.locks.<name>.*} override the attributes.
+ * {@linkplain InvalidLockDefinitionException Most mistakes} in an annotation prevent
+ * startup. For corner cases, see {@code docs/reference/annotation-limitations.md}.
  *
  * @since 0.1.0
  */
@@ -189,7 +158,8 @@ public @interface DistributedLock {
 
 	/**
 	 * Longest time to wait for the lock, in the same formats as {@link #ttl()}. Zero
-	 * means to try once.
+	 * means to try once. While Redis hangs, a call can take longer: by
+	 * {@code distributed-lock.response-timeout} for each of its keys.
 	 * @return the wait time; if empty, {@code distributed-lock.wait-time}, which is 5 s
 	 * by default
 	 */
@@ -280,10 +250,11 @@ public @interface DistributedLock {
 	/**
 	 * Whether callers get the lock in the order of their arrival, across all threads and
 	 * instances. Callers of different instances keep their order to within the few
-	 * milliseconds that a request takes to reach Redis. If false, the threads of one
-	 * instance pass the lock on among themselves for a moment, which is several times
-	 * faster under contention. Callers always keep their order if they share the lock, or
-	 * if it has {@link #permits()} or a {@link #minHold()}.
+	 * milliseconds that a request takes to reach Redis, unless a waiter gives up: a
+	 * caller can then be overtaken by one that arrived much later. If false, the threads
+	 * of one instance pass the lock on among themselves for a moment, which is several
+	 * times faster under contention. A lock is always fair if it is shared, or if it has
+	 * {@link #permits()} or a {@link #minHold()}.
 	 * @return whether to keep the order
 	 */
 	boolean fair() default false;
@@ -386,7 +357,8 @@ public @interface DistributedLock {
 	 * the same class, of any visibility, with the same parameters and a result of the
 	 * same type. It may have one more parameter at the end, for the
 	 * {@link LockNotAcquiredException}. It runs without a lock. Other annotations on it
-	 * have no effect, as it is not called through the proxy.
+	 * have no effect, as it is not called through the proxy. So it has no transaction of
+	 * its own, even with {@code @Transactional}.
 	 * @return the name of a method
 	 */
 	String fallback() default "";

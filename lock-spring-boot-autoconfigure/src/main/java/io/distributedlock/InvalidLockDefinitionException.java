@@ -5,6 +5,29 @@ import org.jspecify.annotations.Nullable;
 /**
  * A {@link DistributedLock @DistributedLock} that cannot work as written. Thrown when the
  * bean is created, so that the application does not start with it.
+ * <p>
+ * These mistakes are detected at startup:
+ * <ul>
+ * <li>an invalid expression, an unknown parameter, or a property that the type of a
+ * parameter does not have;
+ * <li>values that are joined without a separator ({@code #a + #b}), even numbers;
+ * <li>a {@code ::} in the key of a lock without a name;
+ * <li>a parameter in a place where it is not evaluated, as in
+ * <code>name = "order-#{#id}"</code> or {@code key = "'order:#id'"};
+ * <li>an invalid time, or permits that are out of range or combined with
+ * {@link LockMode#SHARED};
+ * <li>a fallback method that is missing or has the wrong signature;
+ * <li>{@code SKIP} on a method with a primitive or non-null return type;
+ * <li>a method that no proxy can intercept: a private, static or final one, or a
+ * package-private one in a superclass of another package;
+ * <li>a method that the container calls without the proxy, such as a
+ * {@code @PostConstruct} method. Listen for the {@code ApplicationReadyEvent} instead;
+ * <li>a {@code @Bean} method that returns a function, such as a {@code Consumer} or
+ * {@code Runnable}. A lock on any {@code @Bean} method covers only the creation of the
+ * bean, so annotate the method that does the work;
+ * <li>a result that does its work after the method has returned, such as a
+ * {@code Stream}.
+ * </ul>
  *
  * @since 0.1.0
  */

@@ -453,9 +453,10 @@ public final class LockSpec {
 	/**
 	 * Set whether callers get the lock in the order of their arrival, across all threads
 	 * and instances. Callers of different instances keep their order to within the few
-	 * milliseconds that a request takes to reach Redis. If false, the threads of one
-	 * instance pass the lock on among themselves for a moment, which is several times
-	 * faster under contention.
+	 * milliseconds that a request takes to reach Redis, unless a waiter gives up: a
+	 * caller can then be overtaken by one that arrived much later. If false, the threads
+	 * of one instance pass the lock on among themselves for a moment, which is several
+	 * times faster under contention.
 	 * @param fair whether to keep the order
 	 * @return a specification with that setting
 	 */
