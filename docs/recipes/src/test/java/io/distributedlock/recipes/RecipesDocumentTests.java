@@ -33,12 +33,13 @@ class RecipesDocumentTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "annotation.md, The fencing token", "redis.md, A Redis or user only for locks",
-			"once.md, A throttle" })
+	@CsvSource({ "annotation.md, The fencing token", "redis.md, A Redis or user only for locks", "once.md, A throttle",
+			"annotation.md, Several locks", "lock-operations.md, Leases", "transactions.md, Versions" })
 	void codeOfASectionIsCompiled(String page, String heading) throws IOException {
 		String section = Files.readString(RecipesDocument.DOCS.resolve(page)).split("# " + heading + "\n", 2)[1];
-		String code = withoutSpace(CODE.matcher(section).results().findFirst().orElseThrow().group(1));
-		assertThat(sources(".java")).as("sources with %s", code).anyMatch((source) -> source.contains(code));
+		List<String> sources = sources(".java");
+		assertThat(CODE.matcher(section.split("\n#", 2)[0]).results().map((code) -> code.group(1))).isNotEmpty()
+			.allSatisfy((code) -> assertThat(sources).anyMatch((source) -> source.contains(withoutSpace(code))));
 	}
 
 	@Test

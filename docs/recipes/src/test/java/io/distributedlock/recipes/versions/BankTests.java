@@ -1,0 +1,82 @@
+package io.distributedlock.recipes.versions;
+
+import java.util.concurrent.CompletableFuture;
+
+import io.distributedlock.test.AutoConfigureTestLocks;
+import jakarta.persistence.EntityManager;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.context.SpringBootTest.WebEnvironment;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.test.annotation.DirtiesContext;
+import org.springframework.transaction.support.TransactionTemplate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+
+@Tag("full")
+@SpringBootTest(webEnvironment = WebEnvironment.NONE)
+@AutoConfigureTestLocks
+@DirtiesContext
+class BankTests {
+
+	@Autowired
+	private Bank bank;
+
+	@Autowired
+	private EntityManager entities;
+
+	@Autowired
+	private JdbcTemplate sql;
+
+	@Autowired
+	private TransactionTemplate transaction;
+
+	@Test
+	void checkBeforeTheLockOverdrawsTheAccount() {
+		afterAnotherCallerEmptiedTheLoadedAccount(1, () -> checkAndDebit(1, 100));
+		assertThat(balance(1)).isEqualTo(-100);
+	}
+
+	@Test
+	void checkInsideTheLockRejectsTheSecondCall() {
+		assertThatIllegalStateException()
+			.isThrownBy(() -> afterAnotherCallerEmptiedTheLoadedAccount(2, () -> this.bank.withdraw(2, 100)))
+			.withMessage("Insufficient funds");
+		assertThat(balance(2)).isZero();
+	}
+
+	private void checkAndDebit(long id, long cents) {
+		// Wrong: the caller checks, and only debit is locked
+		if (this.entities.find(Account.class, id).covers(cents)) {
+			this.bank.debit(id, cents);
+		}
+	}
+
+	private void afterAnotherCallerEmptiedTheLoadedAccount(long id, Runnable call) {
+		this.sql.update("insert into account (id, version, cents) values (?, 0, 100)", id);
+		this.transaction.executeWithoutResult((status) -> {
+			this.entities.find(Account.class, id);
+			CompletableFuture.runAsync(() -> this.bank.withdraw(id, 100)).join();
+			call.run();
+		});
+	}
+
+	private Long balance(long id) {
+		return this.sql.queryForObject("select cents from account where id = ?", Long.class, id);
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@EnableAutoConfiguration
+	@Import(Bank.class)
+	static class Application {
+
+	}
+
+}
