@@ -158,7 +158,7 @@ public @interface DistributedLock {
 
 	/**
 	 * Longest time to wait for the lock, in the same formats as {@link #ttl()}. Zero
-	 * means to try once. While Redis hangs, a call can take longer: by
+	 * means to try once. While Redis hangs, a call can take longer, by about one
 	 * {@code distributed-lock.response-timeout} for each of its keys.
 	 * @return the wait time; if empty, {@code distributed-lock.wait-time}, which is 5 s
 	 * by default
