@@ -1,6 +1,5 @@
 package io.distributedlock;
 
-import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -23,9 +22,9 @@ final class AsyncAcquireAll extends CompletableFuture<LockLeases> {
 
 	private volatile @Nullable CompletableFuture<?> current;
 
-	AsyncAcquireAll(LockOperations operations, Collection<LockSpec> specs) {
+	AsyncAcquireAll(LockOperations operations, LockSequence sequence) {
 		this.operations = operations;
-		this.sequence = new LockSequence(specs);
+		this.sequence = sequence;
 	}
 
 	CompletableFuture<LockLeases> start() {

@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 import io.distributedlock.internal.Futures;
@@ -87,10 +88,24 @@ public final class LockLeases implements AutoCloseable, Iterable<LockLease> {
 	}
 
 	/**
+	 * Acquire all locks or none, without blocking.
+	 * @param operations acquires each lock
+	 * @param specs the locks
+	 * @param clock the monotonic clock that counts the wait time, in nanoseconds
+	 * @return the future leases
+	 * @hidden
+	 */
+	@InternalApi
+	public static CompletableFuture<LockLeases> acquireAsync(LockOperations operations, Collection<LockSpec> specs,
+			LongSupplier clock) {
+		return new AsyncAcquireAll(operations, new LockSequence(specs, clock)).start();
+	}
+
+	/**
 	 * Acquire all locks or none. The wait time of each lock counts from the start.
 	 */
 	static LockLeases acquire(LockOperations operations, Collection<LockSpec> specs) {
-		LockSequence sequence = new LockSequence(specs);
+		LockSequence sequence = new LockSequence(specs, System::nanoTime);
 		while (true) {
 			try {
 				return acquireMissing(operations, sequence);

@@ -171,7 +171,7 @@ public interface LockOperations {
 	 * exceptions of {@link #acquireAll(Collection)}
 	 */
 	default CompletableFuture<LockLeases> acquireAllAsync(Collection<LockSpec> specs) {
-		return new AsyncAcquireAll(this, specs).start();
+		return LockLeases.acquireAsync(this, specs, System::nanoTime);
 	}
 
 	/**

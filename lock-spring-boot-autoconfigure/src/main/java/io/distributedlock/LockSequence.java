@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 
 import org.jspecify.annotations.Nullable;
@@ -29,7 +30,9 @@ import org.springframework.util.Assert;
  */
 final class LockSequence {
 
-	private final long start = System.nanoTime();
+	private final LongSupplier clock;
+
+	private final long start;
 
 	private final List<LockSpec> specs;
 
@@ -48,7 +51,9 @@ final class LockSequence {
 
 	private boolean retaking;
 
-	LockSequence(Collection<LockSpec> specs) {
+	LockSequence(Collection<LockSpec> specs, LongSupplier clock) {
+		this.clock = clock;
+		this.start = clock.getAsLong();
 		Assert.notEmpty(specs, "'specs' must not be empty");
 		LockLeases.checkSize(specs.size());
 		this.specs = KeySpellings.inOrder(specs);
@@ -86,7 +91,7 @@ final class LockSequence {
 	}
 
 	private Duration elapsed() {
-		return Duration.ofNanos(System.nanoTime() - this.start);
+		return Duration.ofNanos(this.clock.getAsLong() - this.start);
 	}
 
 	void add(LockLease lease) {

@@ -64,6 +64,8 @@ public final class CallerLookup {
 
 	private final Duration timeout;
 
+	private final LockTimer timeouts;
+
 	/**
 	 * Caches the holders for each owner and key, so that the callers that a holder has
 	 * kept out share one command.
@@ -76,12 +78,14 @@ public final class CallerLookup {
 	 * @param store the store of the locks
 	 * @param own describes the callers of this instance
 	 * @param timeout how long to wait for the store
+	 * @param timeouts limits the wait for a holder's notes
 	 */
-	public CallerLookup(LockView view, LockStore store, CallerNotes own, Duration timeout) {
+	public CallerLookup(LockView view, LockStore store, CallerNotes own, Duration timeout, LockTimer timeouts) {
 		this.view = view;
 		this.store = store;
 		this.own = own;
 		this.timeout = timeout;
+		this.timeouts = timeouts;
 	}
 
 	/**
@@ -236,7 +240,7 @@ public final class CallerLookup {
 		}
 		CompletableFuture<List<NotedCaller>> holders = callers(key)
 			.thenApply((callers) -> holdingAs(owner, callers).toList());
-		CompletableFuture<Optional<String>> method = LockTimer.SHARED.limit(holders.copy(), PATIENCE.toNanos())
+		CompletableFuture<Optional<String>> method = this.timeouts.limit(holders.copy(), PATIENCE.toNanos())
 			.thenApply((found) -> found.stream().findFirst().map(NotedCaller::method))
 			.exceptionally((timeout) -> Optional.empty());
 		Reading reading = new Reading(holders, method, now);

@@ -70,6 +70,8 @@ public final class CallerNotes implements WaitWatcher {
 
 	private final Sweep sweep;
 
+	private final LockTimer timeouts;
+
 	private final Map<String, LockNote> written = new ConcurrentHashMap<>();
 
 	private final AtomicLong version = new AtomicLong();
@@ -87,10 +89,12 @@ public final class CallerNotes implements WaitWatcher {
 	 * @param view the waiters and holders
 	 * @param notes keeps the notes, or null if the store has none
 	 * @param timer runs the sweeps
+	 * @param timeouts limits the wait for a reply
 	 */
-	public CallerNotes(LockView view, @Nullable NoteStore notes, LockTimer timer) {
+	public CallerNotes(LockView view, @Nullable NoteStore notes, LockTimer timer, LockTimer timeouts) {
 		this.view = view;
 		this.notes = notes;
+		this.timeouts = timeouts;
 		this.sweep = new Sweep(timer, view::nanoTime, this::visitAll);
 	}
 
@@ -184,7 +188,7 @@ public final class CallerNotes implements WaitWatcher {
 			return;
 		}
 		this.writing = true;
-		CompletionStage<?> reply = LockTimer.SHARED
+		CompletionStage<?> reply = this.timeouts
 			.limit(CompletableFuture.completedFuture(Objects.requireNonNull(this.notes))
 				.thenCompose((store) -> store.write(batch, TTL)), TTL.toNanos() / 6);
 		reply.whenComplete((ignored, failure) -> {

@@ -1,9 +1,9 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
+import java.util.function.LongUnaryOperator;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
@@ -290,7 +290,7 @@ final class Contender {
 	 * program sends no such message.
 	 * @param interval the longest time until the next request
 	 */
-	void busyReceived(Busy busy, long sentAt, long now, long interval) {
+	void busyReceived(Busy busy, long sentAt, long now, long interval, LongUnaryOperator jitter) {
 		long ends = endOfLease(busy, now);
 		boolean next = isNextLease(busy, ends);
 		received(new Reply(sentAt, now, busy, null));
@@ -299,7 +299,7 @@ final class Contender {
 			if (next) {
 				this.delayMillis = MIN_DELAY_MILLIS;
 			}
-			checkAt(now + nextDelay());
+			checkAt(now + nextDelay(jitter));
 		}
 		else {
 			checkWithin(interval, now);
@@ -330,10 +330,10 @@ final class Contender {
 	/**
 	 * Record that a request got no usable reply.
 	 */
-	void failureReceived(LockStoreUnavailableException failure, long sentAt, long now) {
+	void failureReceived(LockStoreUnavailableException failure, long sentAt, long now, LongUnaryOperator jitter) {
 		received(new Reply(sentAt, now, null, failure));
 		this.broken = true;
-		checkAt(now + nextDelay());
+		checkAt(now + nextDelay(jitter));
 	}
 
 	/**
@@ -518,10 +518,10 @@ final class Contender {
 		return this.broken;
 	}
 
-	private long nextDelay() {
+	private long nextDelay(LongUnaryOperator jitter) {
 		long delay = TimeUnit.MILLISECONDS.toNanos(this.delayMillis);
 		this.delayMillis = Math.min(2 * this.delayMillis, MAX_DELAY_MILLIS);
-		return delay / 2 + ThreadLocalRandom.current().nextLong(delay);
+		return delay / 2 + jitter.applyAsLong(delay);
 	}
 
 	@Override

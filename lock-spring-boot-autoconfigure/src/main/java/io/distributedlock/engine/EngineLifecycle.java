@@ -43,7 +43,7 @@ final class EngineLifecycle {
 
 	private final List<LockListener> listeners;
 
-	private final LockClock clock;
+	private final EngineRuntime runtime;
 
 	private final ThreadLeases threadLeases;
 
@@ -67,12 +67,12 @@ final class EngineLifecycle {
 
 	private volatile PendingWrites pendingWrites = PendingWrites.NONE;
 
-	EngineLifecycle(LockStore store, LockSettings settings, List<LockListener> listeners, LockClock clock,
+	EngineLifecycle(LockStore store, LockSettings settings, List<LockListener> listeners, EngineRuntime runtime,
 			ThreadLeases threadLeases, Executor completions) {
 		this.store = store;
 		this.settings = settings;
 		this.listeners = listeners;
-		this.clock = clock;
+		this.runtime = runtime;
 		this.threadLeases = threadLeases;
 		this.completions = completions;
 	}
@@ -141,8 +141,8 @@ final class EngineLifecycle {
 		try {
 			LockEngine engine = this.engine;
 			if (engine == null) {
-				engine = new LockEngine(this.store, this.settings, this.clock, this.threadLeases, this.transactionHooks,
-						this.pendingWrites, this.listeners, this.completions);
+				engine = new LockEngine(this.store, this.settings, this.runtime, this.threadLeases,
+						this.transactionHooks, this.pendingWrites, this.listeners, this.completions);
 				this.watchers.forEach(engine::addWatcher);
 				startStore(engine);
 				this.stopped = false;

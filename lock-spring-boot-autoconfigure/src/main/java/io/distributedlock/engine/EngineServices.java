@@ -12,7 +12,7 @@ import io.distributedlock.store.LockStore;
  *
  * @param store the store of the locks
  * @param settings the defaults and time-outs
- * @param clock the source of all times
+ * @param runtime the clock, pools and jitter
  * @param timer the one thread that runs scheduled work
  * @param deadlines the time-outs of callers that do not block
  * @param completions runs the dependent stages of callers that do not block
@@ -21,8 +21,12 @@ import io.distributedlock.store.LockStore;
  * @param health knows whether the store has an outage
  * @param warnings logs warnings at a limited rate
  */
-record EngineServices(LockStore store, LockSettings settings, LockClock clock, LockTimer timer,
+record EngineServices(LockStore store, LockSettings settings, EngineRuntime runtime, LockTimer timer,
 		AsyncDeadlines deadlines, Executor completions, OwnerIds ownerIds, ListenerNotifier listeners,
 		StoreHealth health, Warnings warnings) {
+
+	LockClock clock() {
+		return this.runtime.clock();
+	}
 
 }

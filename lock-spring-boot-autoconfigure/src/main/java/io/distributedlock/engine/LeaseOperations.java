@@ -20,7 +20,6 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.LockThreads;
 import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
-import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.RenewReply;
@@ -76,7 +75,7 @@ final class LeaseOperations {
 	 * Tells holders of a loss. It is a pool of its own, because locked code may occupy
 	 * all threads of the other one.
 	 */
-	private final Executor lossExecutor = CompletionThreads.create();
+	private final Executor lossExecutor;
 
 	LeaseOperations(EngineServices services, QueueRegistry queues, LeaseWatch watch,
 			BackgroundReleases backgroundReleases, ThreadLeases threadLeases, TransactionHooks transactionHooks,
@@ -84,6 +83,7 @@ final class LeaseOperations {
 		this.services = services;
 		this.tokenMaker = tokenMaker;
 		this.clock = services.clock();
+		this.lossExecutor = services.runtime().pools().get();
 		this.queues = queues;
 		this.watch = watch;
 		this.backgroundReleases = backgroundReleases;

@@ -44,7 +44,7 @@ final class LockEngine implements StoreListener {
 
 	private final EngineServices services;
 
-	private final LockTimer timer = new LockTimer("distributed-lock-timer");
+	private final LockTimer timer;
 
 	private final BackgroundReleases backgroundReleases;
 
@@ -81,15 +81,17 @@ final class LockEngine implements StoreListener {
 	 * @param listeners the listeners of all locks
 	 * @param completions runs the dependent stages of callers that did not block
 	 */
-	LockEngine(LockStore store, LockSettings settings, LockClock clock, ThreadLeases threadLeases,
+	LockEngine(LockStore store, LockSettings settings, EngineRuntime runtime, ThreadLeases threadLeases,
 			TransactionHooks transactionHooks, PendingWrites pendingWrites, List<LockListener> listeners,
 			Executor completions) {
-		OwnerIds ownerIds = new OwnerIds(settings.application());
+		LockClock clock = runtime.clock();
+		this.timer = runtime.timers().get();
+		OwnerIds ownerIds = runtime.ownerIds().apply(settings.application());
 		Warnings warnings = new Warnings(this.timer);
 		ListenerNotifier notifier = new ListenerNotifier(listeners, clock, warnings);
 		StoreHealth health = new StoreHealth(this.timer, clock, notifier, this::probe,
 				settings.responseTimeout().toNanos());
-		this.services = new EngineServices(store, settings, clock, this.timer, new AsyncDeadlines(this.timer, clock),
+		this.services = new EngineServices(store, settings, runtime, this.timer, new AsyncDeadlines(this.timer, clock),
 				completions, ownerIds, notifier, health, warnings);
 		this.backgroundReleases = new BackgroundReleases(this.services);
 		this.dispatcher = new RequestDispatcher(this.services, this.backgroundReleases, this::waits);
@@ -98,8 +100,8 @@ final class LockEngine implements StoreListener {
 		this.leases = new LeaseOperations(this.services, this.queues, this.watch, this.backgroundReleases, threadLeases,
 				transactionHooks, pendingWrites, (entry, ttl, label) -> tokens().create(entry, ttl, label));
 		this.view = new EngineView(this.services, this.queues, this.watch, threadLeases);
-		CallerNotes notes = new CallerNotes(this.view, store.notes(), this.timer);
-		this.callers = new CallerLookup(this.view, store, notes, settings.responseTimeout());
+		CallerNotes notes = new CallerNotes(this.view, store.notes(), this.timer, runtime.timeouts());
+		this.callers = new CallerLookup(this.view, store, notes, settings.responseTimeout(), runtime.timeouts());
 		this.stuckHolders = new StuckHolders(this.view, this.callers, warnings);
 		this.watchers.add(notes);
 		// The first watcher that chooses the next holder decides. Deadlock detection

@@ -27,7 +27,6 @@ import io.distributedlock.LockToken;
 import io.distributedlock.LockedAction;
 import io.distributedlock.LockedSection;
 import io.distributedlock.ReleaseOutcome;
-import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.store.CompanionKeysStore;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
@@ -84,7 +83,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 */
 	private final ThreadLeases threadLeases = new ThreadLeases();
 
-	private final Executor completions = CompletionThreads.create();
+	private final Executor completions;
 
 	private final EngineLifecycle lifecycle;
 
@@ -110,19 +109,20 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 * @param listeners the listeners of the locks
 	 */
 	public LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners) {
-		this(store, settings, listeners, new LockClock());
+		this(store, settings, listeners, new EngineRuntime(new LockClock()));
 	}
 
-	LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners, LockClock clock) {
+	LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners, EngineRuntime runtime) {
 		Assert.notNull(store, "'store' must not be null");
 		Assert.notNull(settings, "'settings' must not be null");
 		this.store = store;
-		this.withCompanionKeys = new CompanionKeysStore(store);
+		this.withCompanionKeys = new CompanionKeysStore(store, runtime.timeouts());
 		this.settings = settings;
-		this.clock = clock;
+		this.clock = runtime.clock();
+		this.completions = runtime.pools().get();
 		this.listeners = List.copyOf(listeners);
-		this.lifecycle = new EngineLifecycle(this.withCompanionKeys, settings, this.listeners, clock, this.threadLeases,
-				this.completions);
+		this.lifecycle = new EngineLifecycle(this.withCompanionKeys, settings, this.listeners, runtime,
+				this.threadLeases, this.completions);
 		this.blocking = new BlockingAcquisitions(this.lifecycle, settings, this.threadLeases);
 	}
 
@@ -256,7 +256,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 
 	@Override
 	public CompletableFuture<LockLeases> acquireAllAsync(Collection<LockSpec> specs) {
-		return LockOperations.super.acquireAllAsync(prepare(specs, true));
+		return LockLeases.acquireAsync(this, prepare(specs, true), this.clock::nanoTime);
 	}
 
 	/**

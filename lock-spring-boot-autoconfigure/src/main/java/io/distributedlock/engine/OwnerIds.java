@@ -28,11 +28,15 @@ final class OwnerIds {
 
 	private final AtomicLong count = new AtomicLong();
 
-	OwnerIds(String application) {
+	OwnerIds(String instance) {
+		this.prefix = instance + "#";
+	}
+
+	static OwnerIds create(String application) {
 		byte[] random = new byte[16];
 		new SecureRandom().nextBytes(random);
-		this.prefix = "%s@%s/%s:%s#".formatted(readable(application), readable(hostName()),
-				ProcessHandle.current().pid(), Base64.getUrlEncoder().withoutPadding().encodeToString(random));
+		return new OwnerIds("%s@%s/%s:%s".formatted(readable(application), readable(hostName()),
+				ProcessHandle.current().pid(), Base64.getUrlEncoder().withoutPadding().encodeToString(random)));
 	}
 
 	/**

@@ -313,7 +313,8 @@ final class RequestDispatcher {
 			grantCameTooLate(contender, sentAt);
 			return;
 		}
-		contender.busyReceived(busy, sentAt, this.clock.nanoTime(), interval(contender));
+		contender.busyReceived(busy, sentAt, this.clock.nanoTime(), interval(contender),
+				this.services.runtime().jitter());
 		if (contender.isOpen()) {
 			this.listener.get().requestEndedWithoutGrant(contender);
 			planCheck(contender);
@@ -339,7 +340,7 @@ final class RequestDispatcher {
 			}
 			return;
 		}
-		contender.failureReceived(unavailable, sentAt, this.clock.nanoTime());
+		contender.failureReceived(unavailable, sentAt, this.clock.nanoTime(), this.services.runtime().jitter());
 		if (contender.isOpen()) {
 			this.listener.get().requestEndedWithoutGrant(contender);
 			planCheck(contender);

@@ -16,7 +16,6 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.engine.AsyncDeadlines.Deadline;
-import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Sweep;
@@ -80,7 +79,7 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 	 * under overload a grant would queue behind thousands of them while its lock stands
 	 * idle.
 	 */
-	private final Executor failureExecutor = CompletionThreads.create();
+	private final Executor failureExecutor;
 
 	private final AtomicInteger ownQueues = new AtomicInteger();
 
@@ -88,6 +87,7 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 			LeaseWatch watch, Watchers watchers) {
 		this.services = services;
 		this.clock = services.clock();
+		this.failureExecutor = services.runtime().pools().get();
 		this.queues = queues;
 		this.dispatcher = dispatcher;
 		this.overdue = new OverdueWaits(services, queues, dispatcher);

@@ -53,7 +53,9 @@
  * connects five parts, which share the {@code EngineServices}. Each part uses only those
  * after it: {@code WaitCoordinator}, {@code LeaseOperations}, {@code LeaseWatch},
  * {@code QueueRegistry} (all local queues) and {@code RequestDispatcher}. The engine also
- * listens to the store, and passes its hints on.
+ * listens to the store, and passes its hints on. Its clock, timer, pools and jitter come
+ * from the {@code EngineRuntime}. Take them from nowhere else, or tests in simulated time
+ * can no longer be replayed.
  * <p>
  * <b>The other classes serve special cases:</b>
  * <ul>

@@ -17,12 +17,14 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * It replaces the timer behind {@link CompletableFuture#orTimeout}, which any callback of
  * the application can block.
+ * <p>
+ * Tests in simulated time override {@link #schedule} and {@link #stop}.
  *
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-public final class LockTimer {
+public class LockTimer {
 
 	/**
 	 * The timer for classes that have none, and for time-outs that must outlast a stop.

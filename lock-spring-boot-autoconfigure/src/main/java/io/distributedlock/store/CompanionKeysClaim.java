@@ -114,7 +114,7 @@ public final class CompanionKeysClaim {
 	 * @param request is told whether it is the first one of this owner. It must pass each
 	 * reply through {@link #withinTurn}
 	 */
-	CompletionStage<AcquireReply> inTurn(Duration responseTimeout,
+	CompletionStage<AcquireReply> inTurn(Duration responseTimeout, LockTimer timeouts,
 			Function<Boolean, CompletionStage<AcquireReply>> request) {
 		CompletableFuture<Boolean> turn = new CompletableFuture<>();
 		CompletableFuture<AcquireReply> reply = turn.thenCompose(request);
@@ -141,7 +141,7 @@ public final class CompanionKeysClaim {
 			}
 			turn.complete(false);
 		});
-		earlier = LockTimer.SHARED.limit(before.copy(), responseTimeout.toNanos() * size());
+		earlier = timeouts.limit(before.copy(), responseTimeout.toNanos() * size());
 		earlier.whenComplete((ignored, failure) -> {
 			if (!before.isDone()) {
 				timeout.completeExceptionally(new LockStoreUnavailableException("a reply is missing", failure));

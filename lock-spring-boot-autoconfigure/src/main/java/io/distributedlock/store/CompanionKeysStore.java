@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.LockTimer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +41,8 @@ public final class CompanionKeysStore implements LockStore {
 
 	private final LockStore store;
 
+	private final LockTimer timeouts;
+
 	/**
 	 * The former keys of busy locks by their current key, the oldest first.
 	 */
@@ -50,9 +53,11 @@ public final class CompanionKeysStore implements LockStore {
 	/**
 	 * Create a store.
 	 * @param store the store of the keys
+	 * @param timeouts limits the wait for a reply
 	 */
-	public CompanionKeysStore(LockStore store) {
+	public CompanionKeysStore(LockStore store, LockTimer timeouts) {
 		this.store = store;
+		this.timeouts = timeouts;
 	}
 
 	@Override
@@ -64,12 +69,13 @@ public final class CompanionKeysStore implements LockStore {
 			}
 			StoreListener engine = this.listener;
 			Duration timeout = (engine != null) ? engine.responseTimeout() : request.ttl();
-			return new FormerKeysRequest(this.store, request, claim).acquire(enqueue, timeout).thenApply((reply) -> {
-				if (reply instanceof AcquireReply.Busy) {
-					remember(request.key(), claim.keys());
-				}
-				return reply;
-			});
+			return new FormerKeysRequest(this.store, request, claim).acquire(enqueue, timeout, this.timeouts)
+				.thenApply((reply) -> {
+					if (reply instanceof AcquireReply.Busy) {
+						remember(request.key(), claim.keys());
+					}
+					return reply;
+				});
 		});
 	}
 

@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
+import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.AcquireReply.Granted;
 
@@ -44,8 +45,8 @@ final class FormerKeysRequest implements KeyGroup {
 	 * holder. Owners that do not wait never ask for both, as two of them could get one
 	 * key each, and both give up.
 	 */
-	CompletionStage<AcquireReply> acquire(boolean enqueue, Duration responseTimeout) {
-		return this.claim.inTurn(responseTimeout, (first) -> {
+	CompletionStage<AcquireReply> acquire(boolean enqueue, Duration responseTimeout, LockTimer timeouts) {
+		return this.claim.inTurn(responseTimeout, timeouts, (first) -> {
 			Busy refusal = this.claim.refusal();
 			if (refusal != null) {
 				return refuse(refusal);

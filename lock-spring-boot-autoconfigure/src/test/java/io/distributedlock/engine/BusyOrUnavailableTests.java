@@ -25,7 +25,7 @@ class BusyOrUnavailableTests {
 	private final AtomicReference<Runnable> beforeGivingUp = new AtomicReference<>();
 
 	private final LockTemplate locks = new LockTemplate(this.store, LockSettings.defaults(), List.of(),
-			new LockClock(this::nanoTime, System::currentTimeMillis));
+			new EngineRuntime(new LockClock(this::nanoTime, System::currentTimeMillis)));
 
 	/**
 	 * The clock is the only collaborator between the last look of a waiter and its end.

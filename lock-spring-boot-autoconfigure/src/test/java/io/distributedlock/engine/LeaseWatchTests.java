@@ -96,7 +96,8 @@ class LeaseWatchTests {
 			}
 			return System.nanoTime();
 		}, System::currentTimeMillis);
-		LockTemplate template = new LockTemplate(this.store, LockSettings.defaults(), List.of(), clock);
+		LockTemplate template = new LockTemplate(this.store, LockSettings.defaults(), List.of(),
+				new EngineRuntime(clock));
 		try {
 			LockLease lease = template.acquire(LockSpec.of("k"));
 			Queue<Boolean> heldThoughUnlisted = new ConcurrentLinkedQueue<>();

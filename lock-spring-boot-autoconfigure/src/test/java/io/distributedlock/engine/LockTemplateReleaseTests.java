@@ -86,13 +86,14 @@ class LockTemplateReleaseTests extends AbstractLockTemplateTests {
 		CountDownLatch goOn = new CountDownLatch(1);
 		AtomicReference<Thread> releaser = new AtomicReference<>();
 		// The clock is read after the last hold has ended and before the lease ends
-		LockTemplate other = new LockTemplate(this.store, LockSettings.defaults(), List.of(), new LockClock(() -> {
+		LockClock clock = new LockClock(() -> {
 			if (Thread.currentThread() == releaser.get()) {
 				releasing.countDown();
 				awaitUninterrupted(goOn);
 			}
 			return System.nanoTime();
-		}, System::currentTimeMillis));
+		}, System::currentTimeMillis);
+		LockTemplate other = new LockTemplate(this.store, LockSettings.defaults(), List.of(), new EngineRuntime(clock));
 		try {
 			LockLease lease = other.acquire(this.spec);
 			Future<?> release = this.threads.submit(() -> {

@@ -17,7 +17,7 @@ class OwnerIdsTests {
 
 	@Test
 	void ownerIdNamesApplicationHostAndProcess() {
-		OwnerIds ownerIds = new OwnerIds("my orders:app#1");
+		OwnerIds ownerIds = OwnerIds.create("my orders:app#1");
 		assertThat(OwnerIds.describe(ownerIds.next(), null)).satisfies((holder) -> {
 			assertThat(holder.application()).isEqualTo("my_orders_app_1");
 			assertThat(holder.host()).matches("[\\w.-]+");
@@ -29,8 +29,8 @@ class OwnerIdsTests {
 
 	@Test
 	void ownerIdsDifferWithinAndBetweenInstances() {
-		OwnerIds one = new OwnerIds("app");
-		OwnerIds two = new OwnerIds("app");
+		OwnerIds one = OwnerIds.create("app");
+		OwnerIds two = OwnerIds.create("app");
 		Set<String> ownerIds = new HashSet<>();
 		for (int i = 0; i < 1000; i++) {
 			assertThat(ownerIds.add(one.next())).isTrue();
@@ -40,12 +40,12 @@ class OwnerIdsTests {
 
 	@Test
 	void longApplicationNameIsCut() {
-		assertThat(new OwnerIds("x".repeat(1000)).next()).hasSizeLessThan(256);
+		assertThat(OwnerIds.create("x".repeat(1000)).next()).hasSizeLessThan(256);
 	}
 
 	@Test
 	void descriptionOfAHolderSaysSinceWhenItHasTheLock() {
-		String ownerId = new OwnerIds("app").next();
+		String ownerId = OwnerIds.create("app").next();
 		Instant since = OwnerIds.describe(ownerId, Duration.ofMinutes(1)).since();
 		assertThat(since).isCloseTo(Instant.now().minus(Duration.ofMinutes(1)), within(5, ChronoUnit.SECONDS));
 	}

@@ -45,9 +45,9 @@ class RequestDispatcherTests {
 	private final StoreHealth health = new StoreHealth(this.timer, new LockClock(), this.listeners,
 			() -> CompletableFuture.completedStage(null), 1_000_000_000L);
 
-	private final EngineServices services = new EngineServices(this.store, LockSettings.defaults(), new LockClock(),
-			this.timer, new AsyncDeadlines(this.timer, new LockClock()), Runnable::run, new OwnerIds("test"),
-			this.listeners, this.health, this.warnings);
+	private final EngineServices services = new EngineServices(this.store, LockSettings.defaults(),
+			new EngineRuntime(new LockClock()), this.timer, new AsyncDeadlines(this.timer, new LockClock()),
+			Runnable::run, OwnerIds.create("test"), this.listeners, this.health, this.warnings);
 
 	private final RequestDispatcher dispatcher = new RequestDispatcher(this.services,
 			new BackgroundReleases(this.services), IgnoringListener::new);

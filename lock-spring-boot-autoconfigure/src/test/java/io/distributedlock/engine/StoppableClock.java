@@ -39,8 +39,8 @@ public final class StoppableClock {
 		return new LockTemplate(store, settings, List.of(), forEngine());
 	}
 
-	LockClock forEngine() {
-		return new LockClock(this::nanoTime, this::currentTimeMillis);
+	EngineRuntime forEngine() {
+		return new EngineRuntime(new LockClock(this::nanoTime, this::currentTimeMillis));
 	}
 
 	synchronized long nanoTime() {

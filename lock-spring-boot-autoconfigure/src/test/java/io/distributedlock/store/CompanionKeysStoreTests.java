@@ -12,6 +12,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.LockTimer;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.AcquireReply.Granted;
@@ -35,7 +36,7 @@ class CompanionKeysStoreTests {
 
 	private SteppedStore keys = new SteppedStore();
 
-	private CompanionKeysStore store = new CompanionKeysStore(this.keys);
+	private CompanionKeysStore store = new CompanionKeysStore(this.keys, LockTimer.SHARED);
 
 	@Test
 	void freeLockTakesOneRoundTripAndSoDoesItsRelease() {
@@ -266,7 +267,7 @@ class CompanionKeysStoreTests {
 
 	private void reset() {
 		this.keys = new SteppedStore();
-		this.store = new CompanionKeysStore(this.keys);
+		this.store = new CompanionKeysStore(this.keys, LockTimer.SHARED);
 	}
 
 	private static LeaseRequest request(int owner, String... formerKeys) {

@@ -13,6 +13,7 @@ import io.distributedlock.LockMode;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.AcquireReply.Granted;
 import io.distributedlock.store.CompanionKeysClaim;
@@ -116,7 +117,7 @@ class RedlockFormerKeysIntegrationTests {
 
 	@Test
 	void ownerThatGivesUpDuringItsRequestCausesNoFailure() {
-		CompanionKeysStore keys = new CompanionKeysStore(this.store);
+		CompanionKeysStore keys = new CompanionKeysStore(this.store, LockTimer.SHARED);
 		LeaseRequest request = CompanionKeysClaim
 			.addTo(new LeaseRequest("current", "test@host/1:random#1", Duration.ofSeconds(20)), List.of("former"));
 		token(BOTH);
