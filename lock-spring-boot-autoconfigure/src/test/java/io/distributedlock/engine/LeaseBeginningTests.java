@@ -48,7 +48,7 @@ class LeaseBeginningTests {
 		this.store.acquire = Fate.DELAY_REPLY;
 		CompletableFuture<LockLease> call = this.locks.acquireAsync(spec);
 		replyFiveSecondsLater();
-		assertValidFor(25, call.join());
+		assertValidFor(25, this.world.result(call));
 	}
 
 	@ParameterizedTest
@@ -60,7 +60,7 @@ class LeaseBeginningTests {
 		this.store.acquire = Fate.DELAY_REPLY;
 		this.world.releaseElsewhere("k");
 		replyFiveSecondsLater();
-		assertValidFor(25, call.join());
+		assertValidFor(25, this.world.result(call));
 	}
 
 	@Test
@@ -69,7 +69,7 @@ class LeaseBeginningTests {
 		Stream.of("a", "b").forEach(this.world::releaseElsewhere);
 		this.world.pass(1);
 		replyFiveSecondsLater();
-		calls.forEach((call) -> assertValidFor(25, call.join()));
+		calls.forEach((call) -> assertValidFor(25, this.world.result(call)));
 	}
 
 	@Test
@@ -98,7 +98,7 @@ class LeaseBeginningTests {
 		this.store.acquire = Fate.DELAY_REPLY;
 		CompletableFuture<List<LockLease>> call = this.locks.acquireFreeAsync(List.of(waiting("a"), waiting("b")));
 		replyFiveSecondsLater();
-		assertThat(call.join()).hasSize(2).allSatisfy((lease) -> assertValidFor(25, lease));
+		assertThat(this.world.result(call)).hasSize(2).allSatisfy((lease) -> assertValidFor(25, lease));
 	}
 
 	@Test

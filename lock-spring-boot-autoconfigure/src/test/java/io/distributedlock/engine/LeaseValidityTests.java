@@ -31,8 +31,6 @@ class LeaseValidityTests {
 
 	private static final LockSpec SPEC = LockSpec.of("k");
 
-	private static final Duration PATIENCE = Duration.ofSeconds(20);
-
 	@AutoClose
 	private final SimulatedLocks world = new SimulatedLocks();
 
@@ -93,7 +91,8 @@ class LeaseValidityTests {
 		this.world.pass(29.5);
 		assertThat(lease.isHeld()).isTrue();
 		this.world.pass(0.25);
-		assertThat(told).succeedsWithin(PATIENCE);
+		this.world.pass(0);
+		assertThat(told).isCompleted();
 		assertThat(this.world.isFree("k")).isFalse();
 		assertLost(lease);
 	}
@@ -130,7 +129,7 @@ class LeaseValidityTests {
 		CompletableFuture<LockLease> call = this.locks.acquireAsync(SPEC.withWaitTime(Duration.ofMinutes(1)));
 		this.world.pause(5);
 		this.store.replyToAll();
-		try (LockLease lease = call.join()) {
+		try (LockLease lease = this.world.result(call)) {
 			assertThat(lease.remainingValidity()).isBetween(Duration.ofSeconds(20), Duration.ofSeconds(25));
 		}
 	}
@@ -144,7 +143,7 @@ class LeaseValidityTests {
 		this.world.pause(delay);
 		this.store.replyToAll();
 		this.world.await(call::isDone);
-		assertThat(call.join().remainingValidity()).isGreaterThan(Duration.ofSeconds(20));
+		assertThat(this.world.result(call).remainingValidity()).isGreaterThan(Duration.ofSeconds(20));
 	}
 
 	@ParameterizedTest
@@ -155,7 +154,7 @@ class LeaseValidityTests {
 		CompletableFuture<LockLease> next = this.locks.acquireAsync(spec);
 		this.world.pause(held);
 		first.close();
-		assertThat(next.join().remainingValidity()).isGreaterThan(Duration.ofSeconds(27));
+		assertThat(this.world.result(next).remainingValidity()).isGreaterThan(Duration.ofSeconds(27));
 	}
 
 	@Test
@@ -165,7 +164,8 @@ class LeaseValidityTests {
 		CompletableFuture<LockLease> next = this.locks.acquireAsync(spec);
 		first.extend(Duration.ofHours(1));
 		first.close();
-		assertThat(next).succeedsWithin(PATIENCE);
+		this.world.pass(0);
+		assertThat(next).isCompleted();
 		this.world.pass(31);
 		assertThat(this.world.isFree("k")).isTrue();
 	}
@@ -264,7 +264,8 @@ class LeaseValidityTests {
 			CompletableFuture<LockLease> second = new CompletableFuture<>();
 			lease.onLost(first::complete);
 			lease.onLost(second::complete);
-			assertThat(CompletableFuture.allOf(first, second)).succeedsWithin(PATIENCE);
+			this.world.pass(0);
+			assertThat(CompletableFuture.allOf(first, second)).isCompleted();
 		}
 	}
 
@@ -382,7 +383,8 @@ class LeaseValidityTests {
 			this.world.giveToAnother("k");
 			this.world.suspend(60);
 			this.world.pass(1);
-			assertThat(told).succeedsWithin(PATIENCE);
+			this.world.pass(0);
+			assertThat(told).isCompleted();
 		}
 	}
 

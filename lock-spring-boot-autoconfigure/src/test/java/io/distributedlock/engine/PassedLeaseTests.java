@@ -52,7 +52,7 @@ class PassedLeaseTests {
 		// A renewal would make the lease fresh
 		this.store.renew = Fate.DELAY_REQUEST;
 		grantAfter(age, SPEC.withRenew(renew)).release();
-		assertThat(this.next.join().remainingValidity().toSeconds()).isEqualTo(29);
+		assertThat(this.world.result(this.next).remainingValidity().toSeconds()).isEqualTo(29);
 	}
 
 	@Test
@@ -100,13 +100,13 @@ class PassedLeaseTests {
 		this.world.pause(seconds);
 		this.store.replyToNext();
 		this.store.acquire = Fate.PASS;
-		return first.join();
+		return this.world.result(first);
 	}
 
 	private LockLease passOn(LockLease first) {
 		first.release();
 		assertThat(this.store.releases).hasValue(0);
-		return this.next.join();
+		return this.world.result(this.next);
 	}
 
 }

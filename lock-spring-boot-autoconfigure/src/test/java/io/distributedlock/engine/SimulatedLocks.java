@@ -2,84 +2,145 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Callable;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 
 import io.distributedlock.memory.TimedMemoryLocks;
 import io.distributedlock.store.LeaseRequest;
-import org.awaitility.Awaitility;
 
-import org.springframework.test.util.ReflectionTestUtils;
+import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * An instance and its store in simulated time, which passes only when a test says so.
+ * <p>
+ * The work of the timer and the pools runs only then, on the test's thread. So get the
+ * outcome of a call from {@link #result}, because {@code join()} would wait forever.
  */
 final class SimulatedLocks implements AutoCloseable {
 
 	static final String OTHER = "other@host/1:random#1";
 
-	private static final Duration STEP = Duration.ofMillis(250);
+	private static final Duration STEP = Duration.ofMillis(1);
 
-	final StoppableClock clock = new StoppableClock();
+	private static final Duration PATIENCE = Duration.ofSeconds(2);
+
+	private final SimulatedTime time = new SimulatedTime();
 
 	private final AtomicLong suspendedFor = new AtomicLong();
 
-	final ControlledStore store = new ControlledStore(
-			TimedMemoryLocks.create(() -> this.clock.nanoTime() + this.suspendedFor.get()));
+	private final AtomicLong dayOffset = new AtomicLong();
 
-	// The release time-out limits only the stop, as the store replies at once or never
-	final LockTemplate template = this.clock.suspendFor(this.store,
-			new LockSettings("test", Duration.ofSeconds(30), Duration.ZERO, true, null, ReleaseMode.SYNC,
-					Duration.ofSeconds(20), Duration.ofMillis(10), 32, Duration.ofMinutes(2)));
+	final ControlledStore store = new ControlledStore(
+			TimedMemoryLocks.create(() -> nanoTime() + this.suspendedFor.get()));
+
+	final LockTemplate template;
 
 	SimulatedLocks() {
+		// The release time-out is short, because the stop waits for it in real time
+		this(new LockSettings("test", Duration.ofSeconds(30), Duration.ZERO, true, null, ReleaseMode.SYNC,
+				Duration.ofSeconds(20), Duration.ofMillis(10), 32, Duration.ofMinutes(2)));
+	}
+
+	SimulatedLocks(LockSettings settings, LockListener... listeners) {
+		LockClock clock = new LockClock(this::nanoTime, this::currentTimeMillis);
 		this.store.keepsNotes = true;
+		this.template = new LockTemplate(this.store, settings, List.of(listeners),
+				SimulatedTime.runtime(clock, this.time::schedule, new Random(0)));
 		this.template.start();
+	}
+
+	long nanoTime() {
+		return this.time.nanoTime();
+	}
+
+	long currentTimeMillis() {
+		return Duration.ofNanos(nanoTime() + this.dayOffset.get()).toMillis();
+	}
+
+	/**
+	 * Return the time since the start.
+	 */
+	Duration elapsed() {
+		return Duration.ofNanos(nanoTime());
 	}
 
 	/**
 	 * Let time pass, in which the instance attends to its leases and waiters.
 	 */
 	void pass(double seconds) {
-		for (long left = Math.round(seconds * 1000); left > 0; left -= STEP.toMillis()) {
-			this.clock.step(Duration.ofMillis(Math.min(left, STEP.toMillis())));
-			runDueTasks();
-		}
+		pass(duration(seconds));
+	}
+
+	void pass(Duration duration) {
+		this.time.pass(duration);
 	}
 
 	/**
 	 * Let time pass in which this JVM stands still.
 	 */
 	void pause(double seconds) {
-		this.clock.step(Duration.ofMillis(Math.round(seconds * 1000)));
+		this.time.skip(duration(seconds));
 	}
 
 	/**
-	 * Wait for the engine's background work, and let up to two seconds pass for its
-	 * pauses.
+	 * Let time pass until a condition is met, and fail after two seconds.
 	 */
-	void await(Callable<Boolean> condition) {
-		AtomicLong polls = new AtomicLong();
-		Awaitility.await()
-			.pollDelay(Duration.ZERO)
-			.pollInterval(Duration.ofMillis(5))
-			.atMost(Duration.ofSeconds(20))
-			.until(() -> {
-				boolean met = condition.call();
-				if (!met && polls.incrementAndGet() <= 20) {
-					pass(0.1);
-				}
-				return met;
-			});
+	void await(BooleanSupplier condition) {
+		await(PATIENCE, condition);
+	}
+
+	void await(Duration limit, BooleanSupplier condition) {
+		long end = nanoTime() + limit.toNanos();
+		pass(Duration.ZERO);
+		while (!condition.getAsBoolean()) {
+			assertThat(nanoTime()).withFailMessage("The condition was not met within %s", limit).isLessThan(end);
+			pass(STEP);
+		}
+	}
+
+	/**
+	 * Let time pass, and fail as soon as a condition is not met.
+	 */
+	void during(Duration duration, BooleanSupplier condition) {
+		long end = nanoTime() + duration.toNanos();
+		await(duration, () -> {
+			assertThat(condition.getAsBoolean()).as("condition at %s", elapsed()).isTrue();
+			return nanoTime() >= end;
+		});
+	}
+
+	/**
+	 * Return the result of a call that needs no more time.
+	 */
+	<T> T result(CompletableFuture<T> call) {
+		pass(Duration.ZERO);
+		assertThat(call).isDone();
+		return call.join();
+	}
+
+	/**
+	 * Return the result of a call that needs up to two seconds.
+	 */
+	<T> T awaitResult(CompletableFuture<T> call) {
+		await(call::isDone);
+		return call.join();
 	}
 
 	/**
 	 * Suspend this machine, so that only the time of day and the store go on.
 	 */
-	void suspend(int seconds) {
-		this.suspendedFor.addAndGet(Duration.ofSeconds(seconds).toNanos());
-		this.clock.setDay(Duration.ofSeconds(seconds));
+	void suspend(double seconds) {
+		this.suspendedFor.addAndGet(duration(seconds).toNanos());
+		setDay(duration(seconds));
+	}
+
+	/**
+	 * Set the time of day forward or back.
+	 */
+	void setDay(Duration change) {
+		this.dayOffset.addAndGet(change.toNanos());
 	}
 
 	/**
@@ -109,28 +170,8 @@ final class SimulatedLocks implements AutoCloseable {
 		return this.store.holder(key) == null;
 	}
 
-	/**
-	 * Run what the engine has planned until now. Its timer counts real time, so it would
-	 * be late.
-	 */
-	private void runDueTasks() {
-		LockEngine engine = ((EngineLifecycle) field(this.template, "lifecycle")).current();
-		EngineServices services = (EngineServices) field(engine, "services");
-		List<Object> planners = List.of(engine.watch(), field(engine, "dispatcher"), services.deadlines());
-		CompletableFuture
-			.runAsync(() -> planners.forEach((each) -> runIfDue(field(each, "sweep"))), services.timer().after(0))
-			.join();
-	}
-
-	private void runIfDue(Object sweep) {
-		Object plan = field(sweep, "plan");
-		if (plan != null && field(plan, "due") instanceof Long due && due - this.clock.nanoTime() <= 0) {
-			ReflectionTestUtils.invokeMethod(sweep, "run", due);
-		}
-	}
-
-	private static Object field(Object owner, String name) {
-		return ReflectionTestUtils.getField(owner, name);
+	private static Duration duration(double seconds) {
+		return Duration.ofNanos(Math.round(seconds * 1e9));
 	}
 
 	@Override
@@ -139,6 +180,8 @@ final class SimulatedLocks implements AutoCloseable {
 		this.store.renew = ControlledStore.Fate.PASS;
 		this.store.release = ControlledStore.Fate.PASS;
 		this.store.replyToAll();
+		// The stop would wait in real time for the releases that are to be repeated
+		pass(PATIENCE);
 		this.template.stop();
 	}
 
