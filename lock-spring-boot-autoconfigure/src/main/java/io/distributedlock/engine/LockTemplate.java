@@ -109,7 +109,12 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 * @param listeners the listeners of the locks
 	 */
 	public LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners) {
-		this(store, settings, listeners, new EngineRuntime(new LockClock()));
+		this(store, settings, listeners, new LockClock());
+	}
+
+	// The contract tests of earlier releases call this constructor, too
+	LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners, LockClock clock) {
+		this(store, settings, listeners, new EngineRuntime(clock));
 	}
 
 	LockTemplate(LockStore store, LockSettings settings, List<LockListener> listeners, EngineRuntime runtime) {
