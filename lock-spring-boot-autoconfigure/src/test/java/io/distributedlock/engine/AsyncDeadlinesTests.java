@@ -9,7 +9,6 @@ import io.distributedlock.engine.AsyncDeadlines.Deadline;
 import io.distributedlock.internal.LockTimer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -33,16 +32,15 @@ class AsyncDeadlinesTests {
 	}
 
 	@Test
-	@Tag("full")
 	void actionsRunInOrderAndNotBeforeTheirTime() {
-		long start = System.nanoTime();
-		this.timer.schedule(() -> {
-			add(start, 60, "third");
-			add(start, 20, "first");
-			add(start, 40, "second");
-		}, 0);
-		awaitDone(3);
-		assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(Duration.ofMillis(60));
+		SimulatedTime time = new SimulatedTime();
+		AsyncDeadlines simulated = new AsyncDeadlines(time.timer(), new LockClock(time::nanoTime, () -> 0));
+		simulated.add(Duration.ofMillis(60).toNanos(), () -> this.done.add("third"));
+		simulated.add(Duration.ofMillis(20).toNanos(), () -> this.done.add("first"));
+		simulated.add(Duration.ofMillis(40).toNanos(), () -> this.done.add("second"));
+		time.pass(Duration.ofMillis(59));
+		assertThat(this.done).containsExactly("first", "second");
+		time.pass(Duration.ofMillis(1));
 		assertThat(this.done).containsExactly("first", "second", "third");
 	}
 

@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -42,8 +41,6 @@ class HandOverTests {
 
 	private static final Duration TTL = Duration.ofMillis(1200);
 
-	private static final Duration RECHECK = TTL.dividedBy(3);
-
 	private static final LeaseRequest OTHER = new LeaseRequest("k", "other@host/1:random#1", Duration.ofSeconds(60));
 
 	private static final Duration KEPT = Duration.ofSeconds(20);
@@ -75,19 +72,6 @@ class HandOverTests {
 	}
 
 	@Test
-	@Tag("full")
-	void lostGrantIsNoticedWhenTheWaiterAsksAgain() throws Exception {
-		Future<LockLease> waiter = waitBehindAnother();
-		this.store.message = Fate.LOSE_REQUEST;
-		long start = System.nanoTime();
-		this.store.locks.release(OTHER);
-		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
-		assertThat(since(start)).isLessThan(RECHECK.plusSeconds(3));
-		assertThat(lease.isHeld()).isTrue();
-		lease.close();
-	}
-
-	@Test
 	void waitersAskTogetherWhenGrantsMayHaveBeenMissed() throws Exception {
 		List<Future<LockLease>> waiters = new ArrayList<>();
 		for (int i = 0; i < 20; i++) {
@@ -110,23 +94,6 @@ class HandOverTests {
 	}
 
 	@Test
-	@Tag("full")
-	void messageAloneDoesNotLetAWaiterIn() throws Exception {
-		Future<LockLease> waiter = waitBehindAnother();
-		this.store.engine.hinted(owner());
-		await().during(Duration.ofMillis(100)).until(() -> !waiter.isDone());
-		assertThat(this.store.holder("k")).isEqualTo(OTHER.owner());
-		this.store.acquire = Fate.DELAY_REPLY;
-		this.store.locks.release(OTHER);
-		await().during(Duration.ofMillis(100)).until(() -> !waiter.isDone());
-		this.store.acquire = Fate.PASS;
-		this.store.replyToAll();
-		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
-		assertThat(lease.remainingValidity()).isGreaterThan(TTL.dividedBy(2));
-		lease.close();
-	}
-
-	@Test
 	void repeatedMessageDoesNothing() throws Exception {
 		Future<LockLease> waiter = waitBehindAnother();
 		String owner = owner();
@@ -140,58 +107,12 @@ class HandOverTests {
 	}
 
 	@Test
-	@Tag("full")
-	void lockKeptForAWaiterIsFreedIfTheWaiterHasGivenUp() {
-		this.store.locks.acquire(OTHER, false);
-		this.store.message = Fate.DELAY_REPLY;
-		this.store.release = Fate.LOSE_REQUEST;
-		Future<LockLease> waiter = this.threads
-			.submit(() -> this.template.acquire(this.spec.withWaitTime(Duration.ofMillis(100))));
-		await().until(waiter::isDone);
-		this.store.locks.release(OTHER);
-		assertThat(this.store.holder("k")).isEqualTo(owner());
-		this.store.replyToAll();
-		this.store.release = Fate.PASS;
-		await().until(() -> this.store.holder("k") == null);
-	}
-
-	@Test
-	@Tag("full")
-	void messageMayOvertakeTheReply() throws Exception {
-		this.store.locks.acquire(OTHER, false);
-		this.store.acquire = Fate.DELAY_REPLY;
-		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(this.spec));
-		await().until(() -> !this.store.acquisitions.isEmpty());
-		this.store.acquire = Fate.PASS;
-		this.store.locks.release(OTHER);
-		LockLease lease = waiter.get(1, TimeUnit.SECONDS);
-		this.store.replyToAll();
-		assertThat(lease.isHeld()).isTrue();
-		assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
-		assertThat(this.store.holder("k")).isNull();
-	}
-
-	@Test
 	void busyReplyAfterACancellationLeavesNoPlaceInTheQueue() {
 		this.store.locks.acquire(OTHER, false);
 		this.store.acquire = Fate.DELAY_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> this.template.acquire(this.spec.withWaitTime(Duration.ofMillis(50))));
 		this.store.replyToAll();
-		assertThatTheQueueEmpties();
-	}
-
-	@Test
-	@Tag("full")
-	void waiterLeavesTheQueueEvenIfTheStoreSaidThatItIsNotQueued() throws Exception {
-		this.store.locks.acquire(OTHER, false);
-		Future<LockLease> waiter = this.threads
-			.submit(() -> this.template.acquire(this.spec.withWaitTime(RECHECK.plusMillis(100))));
-		await().until(() -> this.store.acquisitions.size() == 1);
-		// As without a subscription: the reply is "busy, not queued"
-		this.store.queues = false;
-		await().until(waiter::isDone);
-		assertThat(this.store.acquisitions).hasSizeGreaterThan(1);
 		assertThatTheQueueEmpties();
 	}
 
@@ -306,23 +227,6 @@ class HandOverTests {
 	}
 
 	@Test
-	@Tag("full")
-	void forgedMessagesOnlyCauseRequests() throws Exception {
-		LockLease held = this.template.acquire(this.spec);
-		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(this.spec.withFair(true)));
-		await().until(() -> this.store.acquisitions.size() == 2);
-		for (LeaseRequest request : this.store.acquisitions) {
-			this.store.engine.revoked(request.owner());
-			this.store.engine.hinted(request.owner());
-		}
-		this.store.engine.hinted("");
-		this.store.engine.revoked("no owner ID");
-		await().during(Duration.ofMillis(50)).until(() -> held.isHeld() && !waiter.isDone());
-		held.close();
-		waiter.get(5, TimeUnit.SECONDS).close();
-	}
-
-	@Test
 	void repeatedMessagesShareRequests() throws Exception {
 		Future<LockLease> waiter = waitBehindAnother();
 		// From now on, only messages make the waiter ask
@@ -337,23 +241,6 @@ class HandOverTests {
 		this.store.acquire = Fate.PASS;
 		this.store.replyToAll();
 		assertThat(waiter.get(5, TimeUnit.SECONDS).isHeld()).as("asked once more after the last message").isTrue();
-	}
-
-	@Test
-	@Tag("full")
-	void lockReleasedByForceBeforeItsGrantArrivesIsNotEntered() throws Exception {
-		this.store.acquire = Fate.DELAY_REPLY;
-		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(this.spec));
-		await().until(() -> !this.store.acquisitions.isEmpty());
-		this.store.acquire = Fate.PASS;
-		this.store.revocation = Fate.LOSE_REQUEST;
-		this.store.locks.forceRelease("k");
-		this.store.locks.acquire(OTHER, false);
-		this.store.engine.revoked(owner());
-		this.store.replyToAll();
-		await().during(Duration.ofMillis(100)).until(() -> !waiter.isDone());
-		this.store.locks.release(OTHER);
-		waiter.get(5, TimeUnit.SECONDS).close();
 	}
 
 	@Test
@@ -428,55 +315,6 @@ class HandOverTests {
 
 	@Test
 	@Tag("full")
-	void fairWaiterDoesNotInheritThePlaceOfAnotherThatGaveUp() throws Exception {
-		LockSpec fair = this.spec.withFair(true).withTtl(Duration.ofSeconds(60));
-		this.store.locks.acquire(OTHER, false);
-		Future<LockLease> impatient = this.template.acquireAsync(fair.withWaitTime(Duration.ofMillis(300)));
-		LeaseRequest another = new LeaseRequest("k", "another@host/1:random#1", Duration.ofSeconds(60));
-		this.store.locks.acquire(another, true);
-		Future<LockLease> patient = this.threads.submit(() -> this.template.acquire(fair));
-		await().until(impatient::isDone);
-		await().until(() -> this.store.locks.inspect("k").toCompletableFuture().join().waiters().size() == 2);
-		assertThat(this.store.locks.inspect("k").toCompletableFuture().join().waiters()).startsWith(another.owner());
-		this.store.locks.release(another);
-		this.store.locks.release(OTHER);
-		patient.get(5, TimeUnit.SECONDS).close();
-	}
-
-	@Test
-	@Tag("full")
-	void manyWaitersThatGiveUpTogetherNeedFewCommands() throws Exception {
-		this.store.locks.acquire(OTHER, false);
-		LockSpec fair = this.spec.withFair(true).withTtl(Duration.ofSeconds(60)).withWaitTime(Duration.ofSeconds(1));
-		List<CompletableFuture<Optional<LockLease>>> waiters = new ArrayList<>();
-		long start = System.nanoTime();
-		for (int i = 0; i < 5_000; i++) {
-			waiters.add(this.template.tryAcquireAsync(fair));
-		}
-		for (CompletableFuture<Optional<LockLease>> waiter : waiters) {
-			assertThat(waiter.get(10, TimeUnit.SECONDS)).isEmpty();
-		}
-		// A reply is fresh for 10 ms, and a slow machine starts the waiters slowly
-		assertThat(this.store.acquisitions.size() + this.store.releases.get())
-			.isLessThan(100 + (int) (since(start).toMillis() * 4 / 10));
-	}
-
-	@Test
-	@Tag("full")
-	@Tag("timed")
-	void waiterPollsForALockThatAnotherProgramReleasesWithoutAMessage() throws Exception {
-		LeaseRequest foreign = new LeaseRequest("k", "0b9a3f6e-1c1f-4b8e-9a55-6f6f3c1d2e3f", Duration.ofSeconds(60));
-		this.store.message = Fate.LOSE_REQUEST;
-		this.store.locks.acquire(foreign, false);
-		Future<LockLease> waiter = this.threads
-			.submit(() -> this.template.acquire(this.spec.withTtl(Duration.ofSeconds(60))));
-		await().until(() -> this.store.acquisitions.size() > 3);
-		this.store.locks.release(foreign);
-		waiter.get(900, TimeUnit.MILLISECONDS).close();
-	}
-
-	@Test
-	@Tag("full")
 	void waiterAsksOnceMoreBeforeItGivesUp() throws Exception {
 		this.store.message = Fate.LOSE_REQUEST;
 		this.store.locks.acquire(OTHER, false);
@@ -509,21 +347,6 @@ class HandOverTests {
 		}
 		assertThat(owners.subList(0, 4)).containsOnly(owners.get(0));
 		assertThat(owners.subList(4, 8)).containsOnly(owners.get(4)).doesNotContain(owners.get(0));
-	}
-
-	@Test
-	@Tag("full")
-	void leaseWithoutRenewalIsPassedOnOnlyWhileNearlyAllOfItIsLeft() throws Exception {
-		LockSpec hard = this.spec.withRenew(false);
-		LockLease held = this.template.acquire(hard);
-		Future<LockLease> waiter = this.threads.submit(() -> this.template.acquire(hard));
-		await().pollDelay(TTL.dividedBy(4)).until(() -> waiting() == 1);
-		String owner = this.store.holder("k");
-		this.clock.suspend();
-		held.close();
-		LockLease lease = waiter.get(5, TimeUnit.SECONDS);
-		assertThat(this.store.holder("k")).isNotEqualTo(owner);
-		assertThat(lease.remainingValidity()).isGreaterThan(TTL.multipliedBy(9).dividedBy(10).minusMillis(50));
 	}
 
 	@Test
@@ -591,30 +414,6 @@ class HandOverTests {
 				.satisfies((ex) -> assertThat(ex.getHolder().application()).isEqualTo("test")))
 			.get(5, TimeUnit.SECONDS);
 		held.close();
-	}
-
-	@Test
-	@Tag("full")
-	void waitersOfOneJvmAskTheStoreOnlyOncePerInterval() {
-		this.store.locks.acquire(OTHER, false);
-		for (int i = 0; i < 100; i++) {
-			this.threads.submit(() -> this.template.acquire(this.spec));
-		}
-		await().until(() -> waiting() == 100);
-		int asked = this.store.acquisitions.size();
-		await().pollDelay(TTL).until(() -> true);
-		assertThat(this.store.acquisitions.size() - asked).isBetween(2, 20);
-	}
-
-	@Test
-	@Tag("full")
-	void storeWithoutQueuesIsPolledWithGrowingDelays() throws Exception {
-		this.store.queues = false;
-		Future<LockLease> waiter = waitBehindAnother();
-		await().pollDelay(Duration.ofSeconds(1)).until(() -> true);
-		assertThat(this.store.acquisitions.size()).isBetween(3, 40);
-		this.store.locks.release(OTHER);
-		waiter.get(5, TimeUnit.SECONDS).close();
 	}
 
 	@Test

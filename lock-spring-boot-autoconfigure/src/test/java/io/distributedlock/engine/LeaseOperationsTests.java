@@ -5,10 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
@@ -18,7 +15,6 @@ import io.distributedlock.engine.ControlledStore.Fate;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import org.awaitility.Awaitility;
-import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -39,7 +35,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Timeout(30)
 @ExtendWith(OutputCaptureExtension.class)
-@Tag("full")
 @Tag("boot-neutral")
 class LeaseOperationsTests {
 
@@ -51,23 +46,18 @@ class LeaseOperationsTests {
 
 	private static final Duration MIN_HOLD = Duration.ofSeconds(3);
 
-	private final ControlledStore store = new ControlledStore();
+	private final SimulatedLocks world = new SimulatedLocks(new LockSettings("test", Duration.ofMinutes(1),
+			Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofMillis(30), Duration.ofMillis(100), 32));
 
-	private final StoppableClock clock = new StoppableClock();
+	private final ControlledStore store = this.world.store;
 
-	private final LockTemplate template = new LockTemplate(this.store, new LockSettings("test", Duration.ofMinutes(1),
-			Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofMillis(30), Duration.ofMillis(100), 32),
-			List.of(), this.clock.forEngine());
+	private final LockTemplate template = this.world.template;
 
 	private final LockSpec spec = LockSpec.of("k").withTtl(TTL);
 
-	private final ExecutorService threads = Executors.newCachedThreadPool();
-
 	@AfterEach
 	void stop() {
-		passAll();
-		this.template.stop();
-		this.threads.shutdownNow();
+		this.world.close();
 	}
 
 	private void passAll() {
@@ -87,7 +77,7 @@ class LeaseOperationsTests {
 		afterSomeTimesToLive();
 		assertThat(this.store.holder("k")).isNotNull();
 		this.store.release = Fate.PASS;
-		await().until(() -> this.store.holder("k") == null);
+		this.world.await(() -> this.store.holder("k") == null);
 	}
 
 	@Test
@@ -96,10 +86,10 @@ class LeaseOperationsTests {
 		this.store.renew = Fate.LOSE_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> lease.extend(LONG));
 		this.store.release = Fate.LOSE_REQUEST;
-		assertThat(lease.releaseAsync().toCompletableFuture().join()).isEqualTo(ReleaseOutcome.UNCONFIRMED);
+		assertThat(this.world.result(lease.releaseAsync().toCompletableFuture())).isEqualTo(ReleaseOutcome.UNCONFIRMED);
 		afterSomeTimesToLive();
 		this.store.release = Fate.PASS;
-		await().until(() -> this.store.holder("k") == null);
+		this.world.await(() -> this.store.holder("k") == null);
 	}
 
 	@Test
@@ -111,14 +101,14 @@ class LeaseOperationsTests {
 			waiters.add(this.template
 				.tryAcquireAsync(this.spec.withTtl(TTL.plusMillis(i)).withWaitTime(Duration.ofSeconds(1))));
 		}
-		await().until(() -> waiting() == 5);
+		this.world.await(() -> waiting() == 5);
 		this.store.release = Fate.LOSE_REQUEST;
 		this.store.acquire = Fate.LOSE_REQUEST;
-		CompletableFuture.allOf(waiters.toArray(CompletableFuture[]::new)).handle((ignored, failure) -> failure).join();
+		this.world.await(() -> waiters.stream().allMatch(CompletableFuture::isDone));
 		afterSomeTimesToLive();
 		assertThat(waiting()).isEqualTo(5);
 		passAll();
-		await().until(() -> waiting() == 0);
+		this.world.await(() -> waiting() == 0);
 	}
 
 	@Test
@@ -148,7 +138,7 @@ class LeaseOperationsTests {
 	void renewalOvertakenByTheReleaseDoesNotProlongTheMinHold() {
 		this.store.renew = Fate.DELAY_REQUEST;
 		LockLease lease = this.template.acquire(this.spec.withTtl(MIN_HOLD).withMinHold(MIN_HOLD));
-		await().until(() -> !this.store.renewals.isEmpty());
+		this.world.await(() -> !this.store.renewals.isEmpty());
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
 		this.store.replyToAll();
 		assertKeptForTheRestOfTheMinHold();
@@ -175,9 +165,9 @@ class LeaseOperationsTests {
 		this.store.engine.checkAll();
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
 		this.store.replyToAll();
-		await().until(() -> this.store.kept.size() == 2);
+		this.world.await(() -> this.store.kept.size() == 2);
 		this.store.locks.renew(List.of(new LeaseRequest("k", this.store.holder("k"), LONG)));
-		await().until(() -> state().remaining().compareTo(MIN_HOLD) <= 0);
+		this.world.await(() -> state().remaining().compareTo(MIN_HOLD) <= 0);
 	}
 
 	@Test
@@ -191,12 +181,13 @@ class LeaseOperationsTests {
 	}
 
 	@Test
-	void extensionOvertakenByTheReleaseDoesNotProlongTheMinHold() throws Exception {
+	@Tag("full")
+	void extensionOvertakenByTheReleaseDoesNotProlongTheMinHold() {
 		LockLease lease = this.template
 			.acquire(this.spec.withTtl(Duration.ofSeconds(2)).withMinHold(MIN_HOLD).withRenew(false));
 		this.store.renew = Fate.DELAY_REQUEST;
-		Future<Boolean> extension = this.threads.submit(() -> lease.extend(LONG));
-		await().until(() -> !this.store.renewals.isEmpty());
+		Future<Boolean> extension = CompletableFuture.supplyAsync(() -> lease.extend(LONG));
+		Awaitility.await().until(() -> !this.store.renewals.isEmpty());
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
 		assertThatExceptionOfType(ExecutionException.class).isThrownBy(extension::get)
 			.withCauseInstanceOf(LockStoreUnavailableException.class);
@@ -205,15 +196,14 @@ class LeaseOperationsTests {
 	}
 
 	@Test
-	void renewalOvertakenByTheReleaseDoesNotEndALeaseThatWasPassedOn() throws Exception {
+	void renewalOvertakenByTheReleaseDoesNotEndALeaseThatWasPassedOn() {
 		LockSpec renewed = this.spec.withTtl(LONG);
-		this.clock.suspend();
 		LockLease lease = this.template.acquire(renewed);
-		Future<LockLease> next = waitFor(renewed);
+		CompletableFuture<LockLease> next = waitFor(renewed);
 		this.store.renew = Fate.DELAY_REQUEST;
 		this.store.engine.checkAll();
 		lease.close();
-		LockLease passed = next.get(5, TimeUnit.SECONDS);
+		LockLease passed = this.world.result(next);
 		this.store.replyToAll();
 		assertThat(passed.isHeld()).isTrue();
 		assertThat(this.store.holder("k")).isNotNull();
@@ -221,16 +211,16 @@ class LeaseOperationsTests {
 	}
 
 	@Test
-	void lossFoundByALateExtensionEndsALeaseThatWasPassedOn() throws Exception {
+	@Tag("full")
+	void lossFoundByALateExtensionEndsALeaseThatWasPassedOn() {
 		LockSpec hard = this.spec.withTtl(LONG).withRenew(false);
-		this.clock.suspend();
 		LockLease lease = this.template.acquire(hard);
-		Future<LockLease> next = waitFor(hard);
+		CompletableFuture<LockLease> next = waitFor(hard);
 		this.store.renew = Fate.DELAY_REQUEST;
-		Future<Boolean> extension = this.threads.submit(() -> lease.extend(TTL));
-		await().until(() -> !this.store.renewals.isEmpty());
+		Future<Boolean> extension = CompletableFuture.supplyAsync(() -> lease.extend(TTL));
+		Awaitility.await().until(() -> !this.store.renewals.isEmpty());
 		lease.close();
-		LockLease passed = next.get(5, TimeUnit.SECONDS);
+		LockLease passed = this.world.result(next);
 		this.store.revocation = Fate.LOSE_REQUEST;
 		this.store.locks.forceRelease("k");
 		assertThatExceptionOfType(ExecutionException.class).isThrownBy(extension::get);
@@ -244,57 +234,54 @@ class LeaseOperationsTests {
 	 */
 	@Test
 	void restOfTheMinHoldIsRoundedUp() {
-		this.clock.suspend();
 		LockLease lease = this.template.acquire(this.spec.withTtl(LONG).withMinHold(MIN_HOLD));
-		this.clock.step(Duration.ofNanos(1_100_000));
+		this.world.pass(Duration.ofNanos(1_100_000));
 		assertThat(lease.release()).isEqualTo(ReleaseOutcome.KEPT);
 		assertThat(this.store.kept).extracting(LeaseRequest::ttl).containsExactly(MIN_HOLD.minusMillis(1));
 	}
 
 	private void assertKeptForTheRestOfTheMinHold() {
-		await().until(() -> this.store.kept.size() == 2);
+		this.world.await(() -> this.store.kept.size() == 2);
 		assertThat(state().remaining()).isLessThanOrEqualTo(MIN_HOLD);
 	}
 
 	@Test
-	void extendedLeaseIsNotPassedOn() throws Exception {
+	void extendedLeaseIsNotPassedOn() {
 		LockSpec hard = this.spec.withTtl(Duration.ofSeconds(1)).withRenew(false);
 		LockLease lease = this.template.acquire(hard);
-		Future<LockLease> next = waitFor(hard);
+		CompletableFuture<LockLease> next = waitFor(hard);
 		assertThat(lease.extend(LONG)).isTrue();
 		lease.close();
-		assertThat(next.get(5, TimeUnit.SECONDS).remainingValidity()).isLessThanOrEqualTo(Duration.ofSeconds(1));
+		assertThat(this.world.result(next).remainingValidity()).isLessThanOrEqualTo(Duration.ofSeconds(1));
 		assertThat(state().remaining()).isLessThanOrEqualTo(Duration.ofSeconds(1));
 	}
 
 	@Test
-	void leaseWithAnUnconfirmedExtensionIsNotPassedOn() throws Exception {
+	void leaseWithAnUnconfirmedExtensionIsNotPassedOn() {
 		LockSpec renewed = this.spec.withTtl(Duration.ofSeconds(2));
 		LockLease lease = this.template.acquire(renewed);
-		Future<LockLease> next = waitFor(renewed);
+		CompletableFuture<LockLease> next = waitFor(renewed);
 		this.store.renew = Fate.LOSE_REPLY;
 		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> lease.extend(LONG));
 		this.store.renew = Fate.PASS;
 		lease.close();
-		assertThat(next.get(5, TimeUnit.SECONDS).isHeld()).isTrue();
+		assertThat(this.world.result(next).isHeld()).isTrue();
 		assertThat(state().remaining()).isLessThanOrEqualTo(Duration.ofSeconds(2));
 	}
 
 	@Test
-	void leaseWithAMaxHoldIsPassedOnOnlyWhileMostOfItIsLeft() throws Exception {
+	void leaseWithAMaxHoldIsPassedOnOnlyWhileMostOfItIsLeft() {
 		LockSpec brief = this.spec.withTtl(Duration.ofSeconds(10)).withMaxHold(Duration.ofSeconds(1));
 		LockLease lease = this.template.acquire(brief);
-		Future<LockLease> next = waitFor(brief);
-		await().until(() -> lease.remainingValidity().compareTo(Duration.ofMillis(700)) < 0);
-		this.clock.suspend();
+		CompletableFuture<LockLease> next = waitFor(brief);
+		this.world.await(() -> lease.remainingValidity().compareTo(Duration.ofMillis(700)) < 0);
 		lease.close();
-		assertThat(next.get(5, TimeUnit.SECONDS).remainingValidity()).isGreaterThan(Duration.ofMillis(850));
+		assertThat(this.world.result(next).remainingValidity()).isGreaterThan(Duration.ofMillis(850));
 	}
 
-	private Future<LockLease> waitFor(LockSpec wanted) {
-		Future<LockLease> next = this.threads
-			.submit(() -> this.template.acquire(wanted.withWaitTime(Duration.ofSeconds(5))));
-		await().until(() -> this.template.activity(1).waiting() == 1);
+	private CompletableFuture<LockLease> waitFor(LockSpec wanted) {
+		CompletableFuture<LockLease> next = this.template.acquireAsync(wanted.withWaitTime(Duration.ofSeconds(5)));
+		this.world.await(() -> this.template.activity(1).waiting() == 1);
 		return next;
 	}
 
@@ -306,12 +293,8 @@ class LeaseOperationsTests {
 		return this.store.locks.inspect("k").toCompletableFuture().join();
 	}
 
-	private static void afterSomeTimesToLive() {
-		await().pollDelay(TTL.multipliedBy(4)).until(() -> true);
-	}
-
-	private static ConditionFactory await() {
-		return Awaitility.await().pollInterval(Duration.ofMillis(5)).atMost(10, TimeUnit.SECONDS);
+	private void afterSomeTimesToLive() {
+		this.world.pass(TTL.multipliedBy(4));
 	}
 
 }

@@ -3,6 +3,7 @@ package io.distributedlock.engine;
 import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicReference;
 
@@ -24,11 +25,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 @Timeout(30)
 @ExtendWith(OutputCaptureExtension.class)
-@Tag("full")
 @Tag("boot-neutral")
 class LeaseWatchTests {
-
-	private final ControlledStore store = new ControlledStore();
 
 	private final Queue<LockHold> holds = new ConcurrentLinkedQueue<>();
 
@@ -41,13 +39,17 @@ class LeaseWatchTests {
 
 	};
 
-	private final LockTemplate locks = new LockTemplate(this.store, new LockSettings("test", Duration.ofSeconds(30),
+	private final SimulatedLocks world = new SimulatedLocks(new LockSettings("test", Duration.ofSeconds(30),
 			Duration.ofSeconds(20), true, ReleaseMode.SYNC, Duration.ofNanos(1), Duration.ofSeconds(1), 32),
-			List.of(this.listener));
+			this.listener);
+
+	private final ControlledStore store = this.world.store;
+
+	private final LockTemplate locks = this.world.template;
 
 	@AfterEach
 	void stop() {
-		this.locks.stop();
+		this.world.close();
 	}
 
 	@Test
@@ -55,9 +57,13 @@ class LeaseWatchTests {
 		LockSpec brief = LockSpec.of("brief").withTtl(Duration.ofMillis(700)).withRenew(false);
 		hold(brief);
 		hold(LockSpec.of("renewed").withTtl(Duration.ofMillis(4500)).withRenew(true));
+		this.store.acquisitions.clear();
 		this.store.acquire = Fate.CRASH;
-		this.locks.acquireAsync(brief);
-		Awaitility.await().until(() -> !this.store.renewals.isEmpty());
+		CompletableFuture<LockLease> waiter = this.locks.acquireAsync(brief);
+		this.world.await(() -> !this.store.acquisitions.isEmpty());
+		// Its next request would throw the error at this test
+		waiter.cancel(false);
+		this.world.await(() -> !this.store.renewals.isEmpty());
 		assertThat(this.store.renewals.element()).extracting(LeaseRequest::key).containsExactly("renewed");
 		assertThat(this.locks.activity(10).holds()).extracting(LockActivity.Hold::key).containsExactly("renewed");
 		assertThat(output).contains("Could not handle the loss of lock 'brief'").contains("no thread for the call");
@@ -68,8 +74,8 @@ class LeaseWatchTests {
 		HeldLease next = hold(LockSpec.of("next").withTtl(Duration.ofMillis(700)).withRenew(false));
 		hold(LockSpec.of("renewed").withTtl(Duration.ofSeconds(3)).withRenew(true));
 		hold(LockSpec.of("brief").withTtl(Duration.ofMillis(100)).withRenew(false)).react(null,
-				() -> next.confirm(System.nanoTime(), Duration.ofHours(1), System.nanoTime()));
-		Awaitility.await().until(() -> !this.store.renewals.isEmpty());
+				() -> next.confirm(this.world.nanoTime(), Duration.ofHours(1), this.world.nanoTime()));
+		this.world.await(() -> !this.store.renewals.isEmpty());
 		assertThat(this.store.renewals.element()).extracting(LeaseRequest::key).containsExactly("renewed");
 	}
 
@@ -77,15 +83,15 @@ class LeaseWatchTests {
 	void storeIsDegradedIfItCannotSayWhetherALeaseWasRenewed(CapturedOutput output) {
 		this.store.unsureOf = (key) -> true;
 		hold(LockSpec.of("k").withTtl(Duration.ofMillis(900)).withRenew(true));
-		Awaitility.await()
-			.untilAsserted(() -> assertThat(this.locks.activity(0).outage())
-				.hasMessageContaining("cannot tell who holds them"));
+		this.world.await(() -> this.locks.activity(0).outage() != null);
+		assertThat(this.locks.activity(0).outage()).hasMessageContaining("cannot tell who holds them");
 		assertThat(output).contains("LeaseWatch")
 			.contains(
 					"Could not renew 1 lock(s), trying again until they run out: The store cannot tell who holds them");
 	}
 
 	@Test
+	@Tag("full")
 	void leaseIsLostBeforeItLeavesTheActivity() {
 		AtomicReference<Runnable> atEachReading = new AtomicReference<>();
 		LockClock clock = new LockClock(() -> {
@@ -96,7 +102,7 @@ class LeaseWatchTests {
 			}
 			return System.nanoTime();
 		}, System::currentTimeMillis);
-		LockTemplate template = new LockTemplate(this.store, LockSettings.defaults(), List.of(),
+		LockTemplate template = new LockTemplate(new ControlledStore(), LockSettings.defaults(), List.of(),
 				new EngineRuntime(clock));
 		try {
 			LockLease lease = template.acquire(LockSpec.of("k"));

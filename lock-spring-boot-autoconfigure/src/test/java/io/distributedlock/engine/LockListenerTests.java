@@ -159,21 +159,6 @@ class LockListenerTests {
 	}
 
 	@Test
-	@Tag("full")
-	void contentionWithOtherInstancesIsReportedOnceWhenItIsFound() throws Exception {
-		LeaseRequest other = new LeaseRequest("k", "other@host/1:random#1", Duration.ofMinutes(1));
-		this.store.locks.acquire(other, false);
-		Future<?> waiter = this.threads
-			.submit(() -> this.template.acquire(SPEC.withTtl(Duration.ofMillis(600))).close());
-		await().until(() -> this.store.acquisitions.size() > 3);
-		assertThat(this.listener.lines()).containsExactly("k acquiring", "k contended");
-		this.store.locks.release(other);
-		waiter.get(10, TimeUnit.SECONDS);
-		assertThat(this.listener.lines()).containsExactly("k acquiring", "k contended", "k acquired REMOTE",
-				"k RELEASED");
-	}
-
-	@Test
 	void busyLockIsReportedAsContendedAndNotAcquired() {
 		this.store.locks.acquire(new LeaseRequest("k", "other", Duration.ofMinutes(1)), false);
 		for (Duration waitTime : List.of(Duration.ZERO, Duration.ofMillis(50))) {
@@ -207,31 +192,6 @@ class LockListenerTests {
 		assertThatExceptionOfType(LockInterruptedException.class).isThrownBy(() -> this.template.acquire(SPEC));
 		assertThat(Thread.interrupted()).isTrue();
 		assertThat(this.listener.lines()).containsExactly("k acquiring", "k not acquired LockInterruptedException");
-	}
-
-	@Test
-	@Tag("full")
-	void renewalsAndTheirFailuresAreReported() {
-		try (LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofMillis(600)))) {
-			await().until(() -> this.listener.lines().contains("k renewed"));
-			this.store.renew = Fate.LOSE_REQUEST;
-			await().until(() -> this.listener.lines().contains("k renewal failed"));
-			this.store.renew = Fate.PASS;
-			this.store.unsureOf = (key) -> true;
-			this.listener.lines().clear();
-			await().until(() -> this.listener.lines().contains("k renewal failed"));
-			assertThat(lease.isHeld()).isTrue();
-		}
-	}
-
-	@Test
-	@Tag("full")
-	void lossIsReportedOnceWhenItHappens() {
-		LockLease lease = this.template.acquire(SPEC.withTtl(Duration.ofMillis(150)).withRenew(false));
-		await().untilAsserted(
-				() -> assertThat(this.listener.lines()).last().asString().startsWith("k lost: its time ran out"));
-		assertThat(lease.release()).isEqualTo(ReleaseOutcome.LOST);
-		assertThat(this.listener.lines()).filteredOn((line) -> line.startsWith("k lost")).hasSize(1);
 	}
 
 	@Test
@@ -271,18 +231,6 @@ class LockListenerTests {
 
 	@Test
 	@Tag("full")
-	void storeStartsToListenWhenALockIsHeldForLong() {
-		for (int i = 0; i < 30; i++) {
-			this.template.acquire(SPEC).close();
-			await().pollDelay(Duration.ofMillis(25)).until(() -> true);
-		}
-		assertThat(this.store.listens).hasValue(0);
-		this.template.acquire(SPEC);
-		await().until(() -> this.store.listens.get() > 0);
-	}
-
-	@Test
-	@Tag("full")
 	void unconfirmedReleaseIsReported() {
 		LockLease lease = this.template.acquire(SPEC);
 		this.store.release = Fate.DELAY_REPLY;
@@ -299,22 +247,6 @@ class LockListenerTests {
 		await().until(waiter::isDone);
 		assertThat(this.listener.lines()).containsExactlyInAnyOrder("k acquiring", "k acquired NONE", "k acquiring",
 				"k contended", "k not acquired " + LockClosedException.class.getSimpleName(), "k RELEASED");
-	}
-
-	@Test
-	@Tag("full")
-	void outageIsReportedOnceAndItsEndIsFoundWithoutACaller() {
-		this.store.acquire = Fate.LOSE_REQUEST;
-		for (int i = 0; i < 5; i++) {
-			assertThatExceptionOfType(LockStoreUnavailableException.class)
-				.isThrownBy(() -> this.template.acquire(SPEC.withWaitTime(Duration.ZERO)));
-		}
-		await().until(() -> this.store.acquisitions.stream()
-			.anyMatch((request) -> request.key().startsWith("distributed-lock-probe:")));
-		assertThat(this.listener.lines()).containsOnlyOnce("store degraded").doesNotContain("store recovered");
-		this.store.acquire = Fate.PASS;
-		await().until(() -> this.listener.lines().contains("store recovered"));
-		assertThat(this.listener.lines()).containsOnlyOnce("store degraded", "store recovered");
 	}
 
 	@Test

@@ -227,20 +227,6 @@ class LockTemplateAcquisitionTests extends AbstractLockTemplateTests {
 	}
 
 	@Test
-	@Tag("full")
-	void replyThatTookLongerThanTheTtlIsNotTrusted() {
-		this.store.acquire = Fate.DELAY_REPLY;
-		Future<LockLease> waiter = this.threads.submit(() -> this.template
-			.acquire(this.spec.withTtl(Duration.ofMillis(100)).withWaitTime(Duration.ofSeconds(10))));
-		await().until(() -> !this.store.acquisitions.isEmpty());
-		await().pollDelay(Duration.ofMillis(120)).until(() -> true);
-		this.store.acquire = Fate.PASS;
-		this.store.replyToAll();
-		await().until(waiter::isDone);
-		assertThat(this.store.acquisitions).hasSizeGreaterThan(1);
-	}
-
-	@Test
 	void differentNumbersOfPermitsForOneKeyAreReported(CapturedOutput output) {
 		LockSpec three = this.spec.withPermits(3);
 		for (int i = 0; i < 3; i++) {

@@ -37,17 +37,6 @@ class LockTemplateReleaseTests extends AbstractLockTemplateTests {
 
 	@Test
 	@Tag("full")
-	void failedReleaseStopsRenewal() {
-		LockLease lease = this.template.acquire(this.spec.withTtl(Duration.ofMillis(300)));
-		this.store.release = Fate.LOSE_REQUEST;
-		assertThat(lease.release()).isEqualTo(ReleaseOutcome.UNCONFIRMED);
-		int renewals = this.store.renewals.size();
-		await().until(() -> this.store.holder("k") == null);
-		assertThat(this.store.renewals).hasSize(renewals);
-	}
-
-	@Test
-	@Tag("full")
 	void releaseWaitsForAReplyNoLongerThanItsTimeout() {
 		LockLease lease = this.template.acquire(this.spec);
 		this.store.release = Fate.DELAY_REPLY;
@@ -66,18 +55,6 @@ class LockTemplateReleaseTests extends AbstractLockTemplateTests {
 				throw failure;
 			}))
 			.isSameAs(failure);
-	}
-
-	@Test
-	@Tag("full")
-	void keptLockEndsInTheStoreWithoutACommand() {
-		LockSpec kept = this.spec.withTtl(Duration.ofMillis(200)).withMinHold(Duration.ofMillis(500));
-		assertThat(this.template.acquire(kept).release()).isEqualTo(ReleaseOutcome.KEPT);
-		assertThat(this.store.holder("k")).isNotNull();
-		await().until(() -> this.store.holder("k") == null);
-		await().pollDelay(Duration.ofMillis(100)).until(() -> true);
-		assertThat(this.store.releases).hasValue(0);
-		assertThat(this.store.renewals).isEmpty();
 	}
 
 	@Test

@@ -1,13 +1,11 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
-import io.distributedlock.memory.MemoryLockStore;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -24,43 +22,46 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 @ExtendWith(OutputCaptureExtension.class)
 class LongHoldTests {
 
-	private final LockTemplate template = new LockTemplate(new MemoryLockStore(), warningAfter(Duration.ofMillis(100)));
+	private final SimulatedLocks world = new SimulatedLocks(warningAfter(Duration.ofMillis(100)));
+
+	private final LockTemplate template = this.world.template;
 
 	@AfterEach
 	void stop() {
-		this.template.stop();
+		this.world.close();
 	}
 
 	@Test
-	@Tag("full")
 	void warningNamesALockOnceWhileItIsHeldForTooLong(CapturedOutput output) {
 		LockLease lease = this.template.acquire(LockSpec.of("orders", "42"));
-		Awaitility.await().untilAsserted(() -> assertThat(output).contains("Lock 'orders::42'"));
+		passASecond();
+		assertThat(output).contains("Lock 'orders::42'");
 		assertThat(lease.isHeld()).isTrue();
-		Awaitility.await().pollDelay(Duration.ofMillis(1200)).until(() -> true);
+		this.world.pass(Duration.ofMillis(1200));
 		assertThat(output).containsOnlyOnce("has been held for")
 			.contains("thread '%s'".formatted(Thread.currentThread().getName()));
 		lease.close();
 		this.template.acquire(LockSpec.of("stock", "7"));
-		Awaitility.await().untilAsserted(() -> assertThat(output).contains("Lock 'stock::7'"));
+		passASecond();
+		assertThat(output).contains("Lock 'stock::7'");
 	}
 
 	@Test
-	@Tag("full")
 	void warningShowsTheStackOfTheHolder(CapturedOutput output) {
 		try (LockLease lease = this.template.acquire(LockSpec.of("orders", "43"))) {
-			Awaitility.await().until(() -> output.getAll().contains(".warningShowsTheStackOfTheHolder("));
+			passASecond();
+			assertThat(output).contains(".warningShowsTheStackOfTheHolder(");
 			assertThat(output).contains("Lock '%s'".formatted(lease.key()));
 		}
 	}
 
 	@Test
-	@Tag("full")
 	void lockReleasedInTimeCausesNoWarning(CapturedOutput output) {
 		for (int i = 0; i < 20; i++) {
 			this.template.acquire(LockSpec.of("job")).close();
-			Awaitility.await().pollDelay(Duration.ofMillis(20)).until(() -> true);
+			this.world.pass(Duration.ofMillis(20));
 		}
+		passASecond();
 		assertThat(output).doesNotContain("has been held for");
 	}
 
@@ -68,6 +69,13 @@ class LongHoldTests {
 	void limitMustBePositive() {
 		assertThatIllegalArgumentException().isThrownBy(() -> warningAfter(Duration.ZERO))
 			.withMessageContaining("warnHeldLongerThan");
+	}
+
+	/**
+	 * Run the timer on another thread, so that its name and stack are not the holder's.
+	 */
+	private void passASecond() {
+		CompletableFuture.runAsync(() -> this.world.pass(1), (task) -> new Thread(task).start()).join();
 	}
 
 	private static LockSettings warningAfter(Duration limit) {

@@ -11,7 +11,6 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.store.LeaseRequest;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,7 +18,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 /**
  * Tests that a long queue of waiters costs the store no more than a short one.
@@ -33,16 +31,15 @@ class LongQueueTests {
 
 	private static final LockSpec READ = SPEC.withMode(LockMode.SHARED);
 
-	private final ControlledStore store = new ControlledStore();
+	private final SimulatedLocks world = new SimulatedLocks(LockSettings.defaults());
 
-	private final StoppableClock clock = new StoppableClock();
+	private final ControlledStore store = this.world.store;
 
-	private final LockTemplate locks = new LockTemplate(this.store, LockSettings.defaults(), List.of(),
-			this.clock.forEngine());
+	private final LockTemplate locks = this.world.template;
 
 	@AfterEach
 	void stop() {
-		this.locks.stop();
+		this.world.close();
 	}
 
 	@ParameterizedTest
@@ -55,9 +52,9 @@ class LongQueueTests {
 			.map((waiter) -> waiter.thenApply(LockLease::release))
 			.toList();
 		writer.release();
-		assertThat(ends).allMatch((end) -> end.join() == ReleaseOutcome.RELEASED);
+		assertThat(ends).allMatch((end) -> this.world.result(end) == ReleaseOutcome.RELEASED);
 		// A request that a release has overtaken is undone in the background
-		await().untilAsserted(() -> assertThat(this.store.holder("key")).isNull());
+		this.world.await(() -> this.world.isFree("key"));
 	}
 
 	@ParameterizedTest
@@ -66,38 +63,39 @@ class LongQueueTests {
 		LockLease writer = this.locks.acquire(SPEC);
 		List<CompletableFuture<LockLease>> waiters = waiters(SPEC.withFair(true).withPermits(permits), 20);
 		List<String> places = places();
-		this.clock.goOn(Duration.ofMinutes(59));
+		this.world.pause(59 * 60);
 		waiters.subList(0, 10).forEach((waiter) -> waiter.cancel(true));
 		assertThat(places()).isEqualTo(places);
 		writer.release();
-		assertThat(waiters.get(10).join().isHeld()).isTrue();
+		assertThat(this.world.result(waiters.get(10)).isHeld()).isTrue();
 	}
 
 	@Test
 	void waiterFarBackIsToldInItsOwnTimeThatTheLockIsBusy() {
 		this.locks.acquire(SPEC);
 		List<CompletableFuture<LockLease>> patient = waiters(SPEC.withPermits(2), 5);
-		assertThat(this.locks.tryAcquireAsync(SPEC.withPermits(2).withWaitTime(Duration.ofMillis(30))).join())
+		assertThat(this.world
+			.awaitResult(this.locks.tryAcquireAsync(SPEC.withPermits(2).withWaitTime(Duration.ofMillis(30)))))
 			.isEmpty();
 		assertThat(patient).noneMatch(CompletableFuture::isDone);
 		assertThat(places()).hasSize(2);
 	}
 
 	@Test
-	@Tag("full")
 	void fewReadersAskTheStoreAfterTimeOutsAndMoreAfterGrants() {
 		LockLease writer = this.locks.acquire(SPEC);
 		this.locks.acquireAsync(READ);
 		for (int i = 0; i < 6; i++) {
-			assertThat(this.locks.tryAcquireAsync(READ.withWaitTime(Duration.ofMillis(30))).join()).isEmpty();
+			assertThat(this.world.awaitResult(this.locks.tryAcquireAsync(READ.withWaitTime(Duration.ofMillis(30)))))
+				.isEmpty();
 		}
 		List<CompletableFuture<LockLease>> readers = waiters(READ, 80);
 		assertThat(places()).hasSize(32);
 		writer.release();
-		assertThat(readers).allMatch((reader) -> reader.join().isHeld());
+		assertThat(readers).allMatch((reader) -> this.world.result(reader).isHeld());
 		// Without a writer in the queue, further readers would enter at once
 		this.locks.acquireAsync(SPEC);
-		this.clock.goOn(Duration.ofMillis(1));
+		this.world.pass(Duration.ofMillis(1));
 		waiters(READ, 80);
 		assertThat(places()).hasSize(1 + 80);
 	}

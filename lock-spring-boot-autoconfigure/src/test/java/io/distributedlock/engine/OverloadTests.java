@@ -2,7 +2,6 @@ package io.distributedlock.engine;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
@@ -14,7 +13,6 @@ import io.distributedlock.engine.ControlledStore.Fate;
 import io.distributedlock.store.LeaseRequest;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -33,25 +31,16 @@ class OverloadTests {
 
 	private static final LockSpec OTHER = LockSpec.of("other");
 
-	private final ControlledStore store = new ControlledStore();
+	private final SimulatedLocks world = new SimulatedLocks(new LockSettings("test", Duration.ofHours(1),
+			Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(2), Duration.ofSeconds(1), 0));
 
-	private final StoppableClock clock = new StoppableClock();
+	private final ControlledStore store = this.world.store;
 
-	private final LockTemplate locks = new LockTemplate(this.store, new LockSettings("test", Duration.ofHours(1),
-			Duration.ofSeconds(5), true, ReleaseMode.SYNC, Duration.ofSeconds(2), Duration.ofSeconds(1), 0), List.of(),
-			this.clock.forEngine());
-
-	@BeforeEach
-	void start() {
-		this.locks.start();
-		this.clock.suspend();
-	}
+	private final LockTemplate locks = this.world.template;
 
 	@AfterEach
 	void stop() {
-		heal();
-		this.clock.resume();
-		this.locks.stop();
+		this.world.close();
 	}
 
 	@Test
@@ -60,23 +49,21 @@ class OverloadTests {
 		List<CompletableFuture<LockLease>> calls = call(ROOM + 300);
 		assertThat(this.store.acquisitions.size()).isEqualTo(ROOM);
 		heal();
-		List<String> granted = calls.stream().map((call) -> call.join().key()).toList();
+		List<String> granted = calls.stream().map((call) -> this.world.result(call).key()).toList();
 		assertThat(requestedKeys()).isEqualTo(granted);
 	}
 
 	@Test
-	@Tag("full")
 	void onlyALimitedNumberOfCallersRetryInAnOutage() {
 		this.store.acquire = Fate.LOSE_REQUEST;
 		List<CompletableFuture<LockLease>> calls = call(ROOM + 300);
 		assertThat(this.store.acquisitions.size()).isEqualTo(ROOM);
 		heal();
-		advance(10);
-		assertThat(calls).allMatch((call) -> call.join().isHeld());
+		this.world.pause(0.01);
+		assertThat(calls).allMatch((call) -> this.world.result(call).isHeld());
 	}
 
 	@Test
-	@Tag("full")
 	void callersThatGiveUpAfterAFailureMakeRoom() {
 		this.store.acquire = Fate.LOSE_REQUEST;
 		call(ROOM).forEach((call) -> call.cancel(true));
@@ -89,48 +76,45 @@ class OverloadTests {
 		this.store.acquire = Fate.DELAY_REPLY;
 		call(ROOM + 300).stream().skip(ROOM).forEach((call) -> call.cancel(true));
 		heal();
-		this.locks.acquireAsync(OTHER).join();
+		this.world.result(this.locks.acquireAsync(OTHER));
 		assertThat(this.store.acquisitions.size()).isEqualTo(ROOM + 1);
 		assertThat(this.store.releases).hasValue(0);
 	}
 
 	@Test
-	@Tag("full")
 	void callersThatLeaveBetweenTwoBatchesAreNotRetried() {
 		this.store.acquire = Fate.LOSE_REQUEST;
 		List<CompletableFuture<LockLease>> calls = call(400);
 		this.store.acquire = Fate.DELAY_REPLY;
-		advance(10);
-		await(() -> this.store.rechecks.size() == 1);
+		this.world.pause(0.01);
+		this.world.await(Duration.ZERO, () -> this.store.rechecks.size() == 1);
 		List<String> retried = this.store.rechecks.remove().stream().map(LeaseRequest::key).toList();
 		IntStream.range(0, 400)
 			.filter((i) -> !retried.contains(item(i).key()))
 			.skip(2)
 			.forEach((i) -> calls.get(i).cancel(true));
 		heal();
-		await(() -> !this.store.rechecks.isEmpty());
+		this.world.await(Duration.ZERO, () -> !this.store.rechecks.isEmpty());
 		assertThat(this.store.rechecks.remove().size()).isEqualTo(2);
 	}
 
 	@Test
-	@Tag("full")
 	void hungServerDoesNotHoldBackTheRequestsForOthers() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		call(ROOM);
 		this.store.acquire = Fate.PASS;
 		CompletableFuture<LockLease> probe = this.locks.acquireAsync(OTHER);
-		advance(100);
-		await(probe::isDone);
+		this.world.pause(0.1);
+		this.world.await(Duration.ZERO, probe::isDone);
 		assertThat(this.locks.acquireAsync(LockSpec.of("third"))).isCompleted();
 	}
 
 	@Test
-	@Tag("full")
 	void longBacklogRefusesCallersWithLittleTimeUntilItIsGone() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		List<CompletableFuture<LockLease>> burst = call(ROOM + RequestDispatcher.LONG_BACKLOG + 10);
 		assertThat(burst).noneMatch(CompletableFuture::isDone);
-		advance(500);
+		this.world.pause(0.5);
 		assertThat(this.locks.acquireAsync(OTHER.withWaitTime(Duration.ofSeconds(1)))).failsWithin(Duration.ZERO)
 			.withThrowableThat()
 			.withCauseInstanceOf(LockStoreUnavailableException.class)
@@ -138,19 +122,19 @@ class OverloadTests {
 		CompletableFuture<LockLease> patient = this.locks.acquireAsync(LockSpec.of("patient"));
 		burst.stream().skip(ROOM).forEach((call) -> call.cancel(true));
 		heal();
-		assertThat(patient.join().isHeld()).isTrue();
+		assertThat(this.world.result(patient).isHeld()).isTrue();
 		assertThat(this.locks.acquireAsync(OTHER.withWaitTime(Duration.ZERO))).isCompleted();
 	}
 
 	@Test
-	@Tag("full")
 	void callerBehindTheBacklogFailsInTimeAndAtOnceInAKnownOutage() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		call(ROOM + 10);
 		CompletableFuture<LockLease> call = this.locks.acquireAsync(OTHER.withWaitTime(Duration.ZERO));
-		advance(2000);
+		this.world.pause(2);
 		for (int i = 0; i < 2; i++) {
-			assertThat(call).failsWithin(Duration.ofSeconds(20))
+			this.world.pass(0);
+			assertThat(call).failsWithin(Duration.ZERO)
 				.withThrowableThat()
 				.withCauseInstanceOf(LockStoreUnavailableException.class);
 			call = this.locks.acquireAsync(OTHER.withWaitTime(Duration.ZERO));
@@ -162,23 +146,22 @@ class OverloadTests {
 	void releasesOfALargeCollectionArePaced() {
 		CompletableFuture<Void> released = releaseOnAHungStore(ROOM + 300);
 		heal();
-		released.join();
+		this.world.result(released);
 		assertThat(this.store.releases).hasValue(ROOM + 300);
 	}
 
 	@Test
-	@Tag("full")
 	void firstTimeOutSendsAllOtherReleases() {
 		releaseOnAHungStore(3 * ROOM);
-		advance(1000);
-		await(() -> this.store.holder(item(0).key()) == null);
+		this.world.pause(1);
+		this.world.await(Duration.ZERO, () -> this.store.holder(item(0).key()) == null);
 	}
 
 	@Test
 	void stopSendsTheReleasesThatWereHeldBack() {
 		releaseOnAHungStore(ROOM + 300);
 		CompletableFuture<Void> stopped = CompletableFuture.runAsync(this.locks::stop);
-		await(() -> this.store.releases.get() == ROOM + 300);
+		Awaitility.await().atMost(Duration.ofSeconds(20)).until(() -> this.store.releases.get() == ROOM + 300);
 		heal();
 		stopped.join();
 	}
@@ -207,14 +190,6 @@ class OverloadTests {
 		this.store.acquire = Fate.PASS;
 		this.store.release = Fate.PASS;
 		this.store.replyToAll();
-	}
-
-	private void advance(long millis) {
-		this.clock.step(Duration.ofMillis(millis));
-	}
-
-	private static void await(Callable<Boolean> condition) {
-		Awaitility.await().pollInterval(Duration.ofMillis(10)).atMost(Duration.ofSeconds(20)).until(condition);
 	}
 
 }

@@ -1,17 +1,13 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.ControlledStore.Fate;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,25 +27,16 @@ class PausedJvmTests {
 
 	private static final Duration WAIT_TIME = Duration.ofMillis(300);
 
-	private final ControlledStore store = new ControlledStore();
+	private final SimulatedLocks world = new SimulatedLocks(new LockSettings("test", Duration.ofSeconds(30), WAIT_TIME,
+			true, ReleaseMode.SYNC, RESPONSE_TIMEOUT, Duration.ofSeconds(1), 0));
 
-	private final StoppableClock clock = new StoppableClock();
+	private final ControlledStore store = this.world.store;
 
-	private final LockTemplate locks = new LockTemplate(this.store, new LockSettings("test", Duration.ofSeconds(30),
-			WAIT_TIME, true, ReleaseMode.SYNC, RESPONSE_TIMEOUT, Duration.ofSeconds(1), 0), List.of(),
-			this.clock.forEngine());
-
-	@BeforeEach
-	void start() {
-		this.locks.start();
-		this.clock.suspend();
-	}
+	private final LockTemplate locks = this.world.template;
 
 	@AfterEach
 	void stop() {
-		reply();
-		this.clock.resume();
-		this.locks.stop();
+		this.world.close();
 	}
 
 	/**
@@ -57,10 +44,9 @@ class PausedJvmTests {
 	 */
 	@ParameterizedTest
 	@ValueSource(ints = { 300, 600, 60_000 })
-	@Tag("full")
 	void callerThatWakesBeforeTheReplyIsReadGetsItsLock(int pause) {
 		CompletableFuture<LockLease> call = callAndPause(Duration.ofMillis(pause));
-		awaitNextPhase(call);
+		this.world.pass(0);
 		reply();
 		assertGranted(call);
 	}
@@ -75,27 +61,18 @@ class PausedJvmTests {
 	@Test
 	void storeThatStaysSilentAfterThePauseIsUnavailable() {
 		CompletableFuture<LockLease> call = callAndPause(Duration.ofMillis(600));
-		awaitNextPhase(call);
+		this.world.pass(0);
 		assertThat(call).isNotDone();
-		this.clock.step(RESPONSE_TIMEOUT);
-		assertThatException().isThrownBy(call::join).withCauseInstanceOf(LockStoreUnavailableException.class);
+		this.world.pass(RESPONSE_TIMEOUT);
+		assertThatException().isThrownBy(() -> this.world.result(call))
+			.withCauseInstanceOf(LockStoreUnavailableException.class);
 	}
 
 	private CompletableFuture<LockLease> callAndPause(Duration pause) {
 		this.store.acquire = Fate.DELAY_REPLY;
 		CompletableFuture<LockLease> call = this.locks.acquireAsync(LockSpec.of("key"));
-		this.clock.step(pause);
+		this.world.pause(pause.toMillis() / 1000.0);
 		return call;
-	}
-
-	/**
-	 * Wait until the timer has noticed that the wait time is over.
-	 */
-	private void awaitNextPhase(CompletableFuture<LockLease> call) {
-		Awaitility.await().pollInterval(Duration.ofMillis(10)).until(() -> {
-			AsyncDeadlines.Deadline next = ((WaitingFuture<LockLease>) call).phaseEnd();
-			return call.isDone() || (next != null && next.time() - this.clock.nanoTime() > 0);
-		});
 	}
 
 	private void reply() {
@@ -105,8 +82,8 @@ class PausedJvmTests {
 
 	private void assertGranted(CompletableFuture<LockLease> call) {
 		// An unusable reply is followed by another request within a few milliseconds
-		this.clock.step(Duration.ofMillis(50));
-		assertThat(call.join().isHeld()).isTrue();
+		this.world.pass(Duration.ofMillis(50));
+		assertThat(this.world.result(call).isHeld()).isTrue();
 		assertThat(this.locks.activity(0).outage()).isNull();
 	}
 

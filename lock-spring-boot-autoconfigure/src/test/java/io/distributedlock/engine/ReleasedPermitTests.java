@@ -1,7 +1,6 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.LockLease;
@@ -9,7 +8,6 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.engine.ControlledStore.Fate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -22,26 +20,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Timeout(60)
 class ReleasedPermitTests {
 
-	private static final Duration TIMEOUT = Duration.ofSeconds(5);
-
 	private static final LockSpec PERMIT = LockSpec.of("key")
 		.withPermits(2)
 		.withTtl(Duration.ofDays(1))
 		.withWaitTime(Duration.ofHours(1));
 
-	private final ControlledStore store = new ControlledStore();
+	private final SimulatedLocks world = new SimulatedLocks(LockSettings.defaults());
 
-	private final StoppableClock clock = new StoppableClock();
+	private final ControlledStore store = this.world.store;
 
-	private final LockTemplate locks = new LockTemplate(this.store, LockSettings.defaults(), List.of(),
-			this.clock.forEngine());
+	private final LockTemplate locks = this.world.template;
 
 	private LockLease held;
 
 	@BeforeEach
 	void takeAllPermits() {
-		this.locks.start();
-		this.clock.suspend();
 		this.store.message = Fate.LOSE_REQUEST;
 		this.held = arrive().join();
 		arrive().join();
@@ -49,7 +42,7 @@ class ReleasedPermitTests {
 
 	@AfterEach
 	void stop() {
-		this.locks.stop();
+		this.world.close();
 	}
 
 	@Test
@@ -58,7 +51,7 @@ class ReleasedPermitTests {
 		CompletableFuture<LockLease> second = arrive();
 		this.store.acquisitions.clear();
 		this.held.release();
-		assertThat(first).succeedsWithin(TIMEOUT);
+		assertThat(this.world.result(first).isHeld()).isTrue();
 		assertThat(second).isNotDone();
 		assertThat(this.store.acquisitions).hasSize(1);
 	}
@@ -68,15 +61,14 @@ class ReleasedPermitTests {
 		CompletableFuture<LockLease> leaving = arrive();
 		CompletableFuture<LockLease> second = arrive();
 		CompletableFuture<LockLease> heir = this.locks.acquireAsync(PERMIT.withWaitTime(Duration.ofMillis(100)));
-		this.clock.step(Duration.ofMillis(80));
+		this.world.pass(Duration.ofMillis(80));
 		leaving.cancel(true);
 		this.held.release();
-		assertThat(heir).succeedsWithin(TIMEOUT);
+		assertThat(this.world.result(heir).isHeld()).isTrue();
 		assertThat(second).isNotDone();
 	}
 
 	@Test
-	@Tag("full")
 	void firstReplyIsNotAwaitedIfMoreCallersWaitThanThereArePermits() {
 		this.store.acquire = Fate.DELAY_REPLY;
 		CompletableFuture<LockLease> first = arrive();
@@ -84,7 +76,7 @@ class ReleasedPermitTests {
 		arrive();
 		this.store.acquire = Fate.PASS;
 		this.held.release();
-		assertThat(first).succeedsWithin(TIMEOUT);
+		assertThat(this.world.result(first).isHeld()).isTrue();
 	}
 
 	@Test
@@ -94,12 +86,12 @@ class ReleasedPermitTests {
 		this.store.acquisitions.clear();
 		this.held.release();
 		this.store.replyToAll();
-		assertThat(next).succeedsWithin(TIMEOUT);
+		assertThat(this.world.result(next).isHeld()).isTrue();
 		assertThat(this.store.acquisitions).isEmpty();
 	}
 
 	private CompletableFuture<LockLease> arrive() {
-		this.clock.step(Duration.ofMillis(1));
+		this.world.pass(Duration.ofMillis(1));
 		return this.locks.acquireAsync(PERMIT);
 	}
 

@@ -9,13 +9,10 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.engine.ControlledStore.Fate;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 /**
  * Tests that a caller gets no permit that was granted before its arrival, as other
@@ -29,10 +26,6 @@ class SharedTokenOrderTests {
 		.withTtl(Duration.ofDays(1))
 		.withWaitTime(Duration.ofHours(1));
 
-	private final ControlledStore store = new ControlledStore();
-
-	private final StoppableClock clock = new StoppableClock();
-
 	private final List<Waiter> waiters = new CopyOnWriteArrayList<>();
 
 	private final LockListener arrivals = new LockListener() {
@@ -44,18 +37,15 @@ class SharedTokenOrderTests {
 
 	};
 
-	private final LockTemplate locks = new LockTemplate(this.store, LockSettings.defaults(), List.of(this.arrivals),
-			this.clock.forEngine());
+	private final SimulatedLocks world = new SimulatedLocks(LockSettings.defaults(), this.arrivals);
 
-	@BeforeEach
-	void start() {
-		this.locks.start();
-		this.clock.suspend();
-	}
+	private final ControlledStore store = this.world.store;
+
+	private final LockTemplate locks = this.world.template;
 
 	@AfterEach
 	void stop() {
-		this.locks.stop();
+		this.world.close();
 	}
 
 	@Test
@@ -63,10 +53,10 @@ class SharedTokenOrderTests {
 		CompletableFuture<LockLease> first = grantAllPermitsWithoutReply();
 		long between = tokenOfAnotherHolder();
 		CompletableFuture<LockLease> later = this.locks.acquireAsync(PERMIT);
-		this.clock.step(Duration.ofMinutes(59));
+		this.world.pause(59 * 60);
 		first.cancel(true);
 		this.store.replyToAll();
-		assertThat(later.join().fencingToken()).isGreaterThan(between);
+		assertThat(this.world.result(later).fencingToken()).isGreaterThan(between);
 	}
 
 	@Test
@@ -77,25 +67,24 @@ class SharedTokenOrderTests {
 		// A cancellation claims its waiter before it takes it out of the queue
 		assertThat(this.waiters.subList(0, 2)).allMatch(Waiter::claim);
 		this.store.replyToAll();
-		assertThat(later.join().fencingToken()).isGreaterThan(between);
+		assertThat(this.world.result(later).fencingToken()).isGreaterThan(between);
 	}
 
 	@Test
-	@Tag("full")
 	void placeIsInheritedByACallerThatArrivedBeforeTheGrantedRequest() {
 		LockLease writer = this.locks.acquire(PERMIT.withPermits(1));
 		CompletableFuture<LockLease> first = this.locks.acquireAsync(PERMIT);
 		this.locks.acquireAsync(PERMIT);
-		this.clock.step(Duration.ofMillis(1));
+		this.world.pass(Duration.ofMillis(1));
 		CompletableFuture<LockLease> heir = this.locks.acquireAsync(PERMIT);
 		this.store.acquire = Fate.DELAY_REPLY;
-		this.clock.step(Duration.ofMinutes(59));
+		this.world.pause(59 * 60);
 		Contender place = this.waiters.get(1).contender();
 		writer.release();
-		await().until(() -> !place.hasReply());
+		this.world.await(() -> !place.hasReply());
 		first.cancel(true);
 		assertThat(place.waiter()).isSameAs(this.waiters.get(3));
-		await().until(() -> {
+		this.world.await(() -> {
 			this.store.replyToAll();
 			return heir.isDone();
 		});
@@ -107,7 +96,7 @@ class SharedTokenOrderTests {
 		CompletableFuture<LockLease> first = this.locks.acquireAsync(PERMIT);
 		this.locks.acquireAsync(PERMIT).thenAccept(LockLease::release);
 		this.store.acquire = Fate.PASS;
-		this.clock.step(Duration.ofMillis(1));
+		this.world.pass(Duration.ofMillis(1));
 		return first;
 	}
 

@@ -140,6 +140,8 @@ final class SimulatedLocks implements AutoCloseable {
 	 * Set the time of day forward or back.
 	 */
 	void setDay(Duration change) {
+		// The engine trusts a request from the very nanosecond in which it notices a gap
+		this.time.skip(Duration.ofNanos(1));
 		this.dayOffset.addAndGet(change.toNanos());
 	}
 

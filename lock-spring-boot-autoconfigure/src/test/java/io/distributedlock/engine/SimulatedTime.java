@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * thread that lets time pass, ordered by their time and then by their arrival. Any thread
  * may plan one.
  */
-final class SimulatedTime {
+public final class SimulatedTime {
 
 	private static final int MAX_TASKS_PER_PASS = 1_000_000;
 
@@ -39,7 +39,11 @@ final class SimulatedTime {
 				(application) -> new OwnerIds(application + "@host/1:" + Integer.toHexString(random.nextInt())));
 	}
 
-	synchronized long nanoTime() {
+	public LockTimer timer() {
+		return new SimulatedTimer(this::schedule);
+	}
+
+	public synchronized long nanoTime() {
 		return this.now;
 	}
 
@@ -53,8 +57,9 @@ final class SimulatedTime {
 
 	/**
 	 * Let time pass, and run each task when it is due.
+	 * @param time how much
 	 */
-	void pass(Duration time) {
+	public void pass(Duration time) {
 		long end = nanoTime() + time.toNanos();
 		for (int i = 0; i < MAX_TASKS_PER_PASS; i++) {
 			Task next = advance(end);

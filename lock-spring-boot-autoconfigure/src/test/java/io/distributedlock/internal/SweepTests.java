@@ -1,7 +1,9 @@
 package io.distributedlock.internal;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -9,6 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 
+import io.distributedlock.engine.SimulatedTime;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
@@ -51,17 +54,15 @@ class SweepTests {
 	}
 
 	@Test
-	@Tag("full")
-	@Tag("timed")
-	void sweepRunsOnceAtTheEarliestOfSeveralTimes() throws Exception {
-		long start = System.nanoTime();
-		this.sweep.by(start + Duration.ofMillis(1600).toNanos());
-		this.sweep.by(start + Duration.ofMillis(100).toNanos());
-		this.sweep.by(start + Duration.ofMillis(1300).toNanos());
-		assertThat(this.runs.tryAcquire(5, TimeUnit.SECONDS)).isTrue();
-		assertThat(Duration.ofNanos(System.nanoTime() - start)).isBetween(Duration.ofMillis(100),
-				Duration.ofMillis(1250));
-		assertThat(this.runs.tryAcquire(2000, TimeUnit.MILLISECONDS)).as("second run").isFalse();
+	void sweepRunsOnceAtTheEarliestOfSeveralTimes() {
+		SimulatedTime time = new SimulatedTime();
+		List<Duration> times = new ArrayList<>();
+		Sweep simulated = new Sweep(time.timer(), time::nanoTime, () -> times.add(Duration.ofNanos(time.nanoTime())));
+		simulated.by(Duration.ofMillis(1600).toNanos());
+		simulated.by(Duration.ofMillis(100).toNanos());
+		simulated.by(Duration.ofMillis(1300).toNanos());
+		time.pass(Duration.ofSeconds(5));
+		assertThat(times).containsExactly(Duration.ofMillis(100));
 	}
 
 	@Test

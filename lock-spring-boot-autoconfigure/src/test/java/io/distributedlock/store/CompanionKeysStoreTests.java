@@ -12,11 +12,10 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.internal.LockTimer;
+import io.distributedlock.engine.SimulatedTime;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.AcquireReply.Granted;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -36,7 +35,9 @@ class CompanionKeysStoreTests {
 
 	private SteppedStore keys = new SteppedStore();
 
-	private CompanionKeysStore store = new CompanionKeysStore(this.keys, LockTimer.SHARED);
+	private final SimulatedTime time = new SimulatedTime();
+
+	private CompanionKeysStore store = new CompanionKeysStore(this.keys, this.time.timer());
 
 	@Test
 	void freeLockTakesOneRoundTripAndSoDoesItsRelease() {
@@ -67,7 +68,6 @@ class CompanionKeysStoreTests {
 	 * back the former key, which it holds by then.
 	 */
 	@Test
-	@Tag("full")
 	void missingReplyDelaysTheNextRequestOnlyForALimitedTime() {
 		StoreListener engine = mock();
 		given(engine.responseTimeout()).willReturn(Duration.ofMillis(1));
@@ -81,8 +81,9 @@ class CompanionKeysStoreTests {
 		this.keys.locks.release(other);
 		this.keys.repliesAtOnce = true;
 
-		assertThat(this.store.acquire(request, false)).succeedsWithin(Duration.ofSeconds(10))
-			.isInstanceOf(Granted.class);
+		CompletionStage<AcquireReply> second = this.store.acquire(request, false);
+		this.time.pass(Duration.ofMillis(2));
+		assertThat(second).succeedsWithin(Duration.ZERO).isInstanceOf(Granted.class);
 		assertThat(first).failsWithin(Duration.ZERO)
 			.withThrowableThat()
 			.withCauseInstanceOf(LockStoreUnavailableException.class);
@@ -267,7 +268,7 @@ class CompanionKeysStoreTests {
 
 	private void reset() {
 		this.keys = new SteppedStore();
-		this.store = new CompanionKeysStore(this.keys, LockTimer.SHARED);
+		this.store = new CompanionKeysStore(this.keys, this.time.timer());
 	}
 
 	private static LeaseRequest request(int owner, String... formerKeys) {
