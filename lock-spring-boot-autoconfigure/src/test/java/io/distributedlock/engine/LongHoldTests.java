@@ -58,8 +58,9 @@ class LongHoldTests {
 	@Test
 	void lockReleasedInTimeCausesNoWarning(CapturedOutput output) {
 		for (int i = 0; i < 20; i++) {
-			this.template.acquire(LockSpec.of("job")).close();
+			LockLease lease = this.template.acquire(LockSpec.of("job"));
 			this.world.pass(Duration.ofMillis(20));
+			lease.close();
 		}
 		passASecond();
 		assertThat(output).doesNotContain("has been held for");

@@ -63,15 +63,6 @@ public final class StoppableClock {
 	}
 
 	/**
-	 * Continue after a suspension: the monotonic clock from where it stopped, the time of
-	 * day with the real time.
-	 */
-	synchronized void resume() {
-		this.suspended = false;
-		this.behind = System.nanoTime() - this.suspendedAt;
-	}
-
-	/**
 	 * Continue after a pause of this JVM only: both clocks have moved on.
 	 */
 	synchronized void goOn(Duration stoodStillFor) {
@@ -85,14 +76,6 @@ public final class StoppableClock {
 	public synchronized void step(Duration time) {
 		this.suspendedAt += time.toNanos();
 		this.suspendedAtDay += time.toMillis();
-	}
-
-	/**
-	 * Set the time of day forward or back.
-	 */
-	synchronized void setDay(Duration change) {
-		this.suspendedAtDay += change.toMillis();
-		this.dayOffset += change.toMillis();
 	}
 
 }
