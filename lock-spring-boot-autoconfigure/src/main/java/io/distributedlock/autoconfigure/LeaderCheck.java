@@ -48,7 +48,7 @@ final class LeaderCheck implements LockListener, SmartInitializingSingleton, Aop
 	@Override
 	public void notAcquired(LockAttempt attempt, @Nullable LockException failure, Duration waited) {
 		if (this.keyEndings.stream().anyMatch(attempt.key()::endsWith)) {
-			this.jobs.checkApplication(attempt);
+			this.jobs.checkApplication(attempt.key(), attempt.describeHolder());
 		}
 	}
 

@@ -96,7 +96,7 @@ class LockInterceptorConfiguration extends EarlyConfiguration {
 		advisor.setHoldFormerKeys(properties.isHoldFormerKeys());
 		advisor.setOverrides(properties.getLocks());
 		if (OnRedlockNodesCondition.isPresent(environment)) {
-			advisor.setMaxTtl(properties.getRedlock().getMaxTtl());
+			advisor.limitToRedlock(properties.getRedlock().getMaxTtl());
 		}
 	}
 

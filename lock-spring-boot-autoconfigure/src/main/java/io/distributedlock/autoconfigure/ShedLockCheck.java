@@ -40,7 +40,7 @@ final class ShedLockCheck implements LockListener, AopInfrastructureBean {
 	@Override
 	public void notAcquired(LockAttempt attempt, @Nullable LockException failure, Duration waited) {
 		if (attempt.name().equals("shedlock")) {
-			this.jobs.checkApplication(attempt);
+			this.jobs.checkApplication(attempt.key(), attempt.describeHolder());
 		}
 	}
 

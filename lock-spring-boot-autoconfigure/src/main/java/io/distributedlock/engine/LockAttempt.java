@@ -1,5 +1,7 @@
 package io.distributedlock.engine;
 
+import io.distributedlock.InternalApi;
+import io.distributedlock.LockHolder;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,5 +35,15 @@ public interface LockAttempt {
 	 * another program
 	 */
 	@Nullable String holder();
+
+	/**
+	 * Return the {@link #holder()} as a value.
+	 * @return the holder, or null
+	 * @hidden
+	 */
+	@InternalApi
+	default @Nullable LockHolder describeHolder() {
+		return null;
+	}
 
 }

@@ -230,9 +230,14 @@ final class Waiter extends CompletableFuture<@Nullable HeldLease> implements Loc
 
 	@Override
 	public @Nullable String holder() {
-		SeenHolder seen = this.holder;
-		LockHolder described = (seen != null) ? seen.describe(seen.seenAt()) : null;
+		LockHolder described = describeHolder();
 		return (described != null) ? described.instance() : null;
+	}
+
+	@Override
+	public @Nullable LockHolder describeHolder() {
+		SeenHolder seen = this.holder;
+		return (seen != null) ? seen.describe(seen.seenAt()) : null;
 	}
 
 	@Nullable SeenHolder seenHolder() {

@@ -64,7 +64,7 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor implem
 
 	private transient Map<String, LockOverride> overridesByName = Map.of();
 
-	private @Nullable Duration maxTtl;
+	private transient StoreLimits limits = StoreLimits.NONE;
 
 	private boolean lenient;
 
@@ -135,11 +135,11 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor implem
 	}
 
 	/**
-	 * Set the longest time to live of a lock that the store accepts.
-	 * @param maxTtl the longest time, or null if there is no limit
+	 * Refuse the annotations that cannot work on Redlock.
+	 * @param maxTtl the longest time to live that its nodes accept
 	 */
-	public void setMaxTtl(@Nullable Duration maxTtl) {
-		this.maxTtl = maxTtl;
+	public void limitToRedlock(Duration maxTtl) {
+		this.limits = StoreLimits.ofRedlock(maxTtl);
 	}
 
 	/**
@@ -171,7 +171,7 @@ public final class LockAdvisor extends AbstractBeanFactoryPointcutAdvisor implem
 		JobRegistry jobs = factory.getBeanProvider(JobRegistry.class, false).stream().findFirst().orElse(null);
 		LockAnnotationParser parser = new LockAnnotationParser(new EmbeddedValueResolver(factory),
 				new KeySettings(new SpelExpressionParser(), LockEvaluationContext.shared(factory), this.holdFormerKeys),
-				this.overrides, this.maxTtl, jobs);
+				this.overrides, this.limits, jobs);
 		this.methods = new LockedMethodRegistry(parser, usesClassProxies(factory), this.lenient,
 				() -> beanClasses(factory));
 		this.marks = new Marks(this.lockOperations::obtain, factory);

@@ -45,7 +45,7 @@ final class LockAnnotationParser {
 
 	private final LockOverrideRegistry overrides;
 
-	private final @Nullable Duration maxTtl;
+	private final StoreLimits limits;
 
 	private final @Nullable JobRegistry jobs;
 
@@ -54,16 +54,15 @@ final class LockAnnotationParser {
 	 * @param valueResolver resolves the placeholders in attributes
 	 * @param keys the settings for key expressions
 	 * @param overrides the settings of {@code distributed-lock.locks}
-	 * @param maxTtl the longest time to live on a quorum of nodes, or null if the store
-	 * is not a quorum
+	 * @param limits the limits of the store
 	 * @param jobs where jobs are registered, or null if the context has no such bean
 	 */
 	LockAnnotationParser(StringValueResolver valueResolver, KeySettings keys, LockOverrideRegistry overrides,
-			@Nullable Duration maxTtl, @Nullable JobRegistry jobs) {
+			StoreLimits limits, @Nullable JobRegistry jobs) {
 		this.valueResolver = valueResolver;
 		this.keys = keys;
 		this.overrides = overrides;
-		this.maxTtl = maxTtl;
+		this.limits = limits;
 		this.jobs = jobs;
 	}
 
@@ -259,7 +258,8 @@ final class LockAnnotationParser {
 		// a method with parameters
 		if ((bySchedule || annotation.getMetaTypes().contains(ScheduledLock.class))
 				&& (JobDefinition.isScheduled(method) || !annotation.getString("key").isEmpty())) {
-			return new JobDefinition(method, (text) -> reader.resolve("schedule", text), this.maxTtl, retryFor);
+			return new JobDefinition(method, (text) -> reader.resolve("schedule", text), this.limits.maxTtl(),
+					retryFor);
 		}
 		if (bySchedule && target.createsBean()) {
 			throw reader.invalid("Its lock would cover only the creation of the bean.", ResultReader.LOCK_THE_WORK,
@@ -324,12 +324,8 @@ final class LockAnnotationParser {
 		return spec.withPermits(chosen);
 	}
 
-	/**
-	 * Check how many callers may hold a lock. Each node of a quorum can only count its
-	 * own votes, so permits cannot be limited there.
-	 */
 	private void checkPermits(int permits, AttributeReader reader) {
-		if (this.maxTtl != null && permits > 1) {
+		if (!this.limits.countsPermits() && permits > 1) {
 			throw reader.invalid(
 					"It has %d permits, but its locks are on a quorum of nodes. ".formatted(permits)
 							+ "There, more callers could get in: with two permits, three nodes have six votes, and "
@@ -344,12 +340,13 @@ final class LockAnnotationParser {
 	 */
 	private void checkMaxTtl(String attribute, @Nullable Duration time, @Nullable Duration cappedBy,
 			AttributeReader reader) {
-		if (this.maxTtl == null || time == null || time.compareTo(this.maxTtl) <= 0
-				|| (cappedBy != null && cappedBy.compareTo(this.maxTtl) <= 0)) {
+		Duration maxTtl = this.limits.maxTtl();
+		if (maxTtl == null || time == null || time.compareTo(maxTtl) <= 0
+				|| (cappedBy != null && cappedBy.compareTo(maxTtl) <= 0)) {
 			return;
 		}
 		throw reader.invalid(
-				"Its %s is %s, but the store keeps no lock for longer than %s.".formatted(attribute, time, this.maxTtl),
+				"Its %s is %s, but the store keeps no lock for longer than %s.".formatted(attribute, time, maxTtl),
 				"Shorten it, or raise 'distributed-lock.redlock.max-ttl'. "
 						+ "After each start, a node does not vote for that long.",
 				null);

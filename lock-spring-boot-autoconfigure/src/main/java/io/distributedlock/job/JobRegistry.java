@@ -24,7 +24,6 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockWarnings;
 import io.distributedlock.OnStoreFailure;
-import io.distributedlock.engine.LockAttempt;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
@@ -356,20 +355,10 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 
 	/**
 	 * Warn once if another application holds the lock of a job or a leader.
-	 * @param attempt the attempt that has not got the lock
+	 * @param key the key of the lock
+	 * @param holder its present or last holder, or null if that is unknown
 	 */
-	public void checkApplication(LockAttempt attempt) {
-		String holder = attempt.holder();
-		if (holder != null) {
-			String[] parts = holder.split("[@/]", -1);
-			checkApplication(attempt.key(), new LockHolder(parts[0], parts[1], Long.parseLong(parts[2]), null));
-		}
-	}
-
-	/**
-	 * Warn once if the present or last holder of a lock is of another application.
-	 */
-	void checkApplication(String key, @Nullable LockHolder holder) {
+	public void checkApplication(String key, @Nullable LockHolder holder) {
 		if (holder != null && this.operations.get() instanceof LockTemplate template
 				&& template.isOfAnotherApplication(holder) && this.warnings.isFirst("application " + key)) {
 			logger

@@ -1,7 +1,6 @@
 package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
-import java.time.Duration;
 import java.util.Map;
 import java.util.stream.Stream;
 
@@ -15,7 +14,6 @@ import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.interceptor.key.KeySettings;
 import io.distributedlock.interceptor.key.LockEvaluationContext;
 import org.assertj.core.api.ThrowableAssertAlternative;
-import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -38,7 +36,7 @@ abstract class AbstractDefinitionsTests {
 
 	Map<String, LockOverride> overrides = Map.of();
 
-	@Nullable Duration maxTtl;
+	StoreLimits limits = StoreLimits.NONE;
 
 	boolean lenient;
 
@@ -68,7 +66,7 @@ abstract class AbstractDefinitionsTests {
 		LockAnnotationParser parser = new LockAnnotationParser(
 				(value) -> value.equals(LENIENT) ? value : helper.replacePlaceholders(value, this.properties::get),
 				new KeySettings(new SpelExpressionParser(), context, true), new LockOverrideRegistry(this.overrides),
-				this.maxTtl, null);
+				this.limits, null);
 		return new LockedMethodRegistry(parser, classProxies, this.lenient, Stream::empty);
 	}
 

@@ -138,7 +138,7 @@ class InvalidDefinitionsTests extends AbstractDefinitionsTests {
 
 	@Test
 	void timesThatTheStoreCannotKeepAreRefused() {
-		this.maxTtl = Duration.ofSeconds(19);
+		this.limits = StoreLimits.ofRedlock(Duration.ofSeconds(19));
 		assertThatDefinitionIsRefused(LongTtl.class).satisfies((ex) -> {
 			assertThat(ex.getProblem())
 				.isEqualTo("Its ttl is PT20S, but the store keeps no lock for longer than PT19S.");
@@ -148,7 +148,7 @@ class InvalidDefinitionsTests extends AbstractDefinitionsTests {
 		assertThatDefinitionIsRefused(LongMinHold.class)
 			.satisfies((ex) -> assertThat(ex.getProblem()).startsWith("Its minHold is PT20S, but"));
 		assertThat(methods(true).hasLocks(LongTtlButShortMaxHold.class)).isTrue();
-		this.maxTtl = Duration.ofSeconds(20);
+		this.limits = StoreLimits.ofRedlock(Duration.ofSeconds(20));
 		assertThat(methods(true).hasLocks(LongTtl.class)).isTrue();
 		assertThat(methods(true).hasLocks(LongMinHold.class)).isTrue();
 	}

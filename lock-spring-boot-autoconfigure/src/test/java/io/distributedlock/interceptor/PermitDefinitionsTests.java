@@ -49,7 +49,7 @@ class PermitDefinitionsTests extends AbstractDefinitionsTests {
 
 	@Test
 	void permitsOfPropertiesAreRefusedOnAQuorum() {
-		this.maxTtl = Duration.ofSeconds(60);
+		this.limits = StoreLimits.ofRedlock(Duration.ofSeconds(60));
 		this.overrides = Map.of("supplier", override("permits", "2"));
 		assertThatDefinitionIsRefused(ConfiguredPermits.class).withMessageContaining("It has 2 permits");
 		this.overrides = Map.of();
@@ -71,7 +71,7 @@ class PermitDefinitionsTests extends AbstractDefinitionsTests {
 
 	@Test
 	void permitsOnAQuorumAreRefusedWithTheReason() {
-		this.maxTtl = Duration.ofSeconds(60);
+		this.limits = StoreLimits.ofRedlock(Duration.ofSeconds(60));
 		assertThatDefinitionIsRefused(FivePermits.class).satisfies((ex) -> assertThat(ex.getProblem())
 			.startsWith("It has 5 permits, but its locks are on a quorum of nodes. There, more callers could get in"));
 		assertThat(spec(Readers.class).permits()).isEqualTo(Integer.MAX_VALUE);

@@ -632,7 +632,7 @@ class OnceForTests {
 	@SuppressWarnings("unchecked")
 	private static <T> T proxy(T bean, LockOperations operations) {
 		LockAdvisor advisor = new LockAdvisor(() -> operations);
-		advisor.setMaxTtl(Duration.ofMinutes(2));
+		advisor.limitToRedlock(Duration.ofMinutes(2));
 		advisor.setBeanFactory(new DefaultListableBeanFactory());
 		ProxyFactory factory = new ProxyFactory(bean);
 		factory.addAdvisor(advisor);
