@@ -161,14 +161,15 @@ public @interface ScheduledLock {
 	 * <p>
 	 * <b>The job must be idempotent.</b> A success is repeated if the store has missed or
 	 * lost it, and an attempt can overlap a run that has lost its lock. Nothing is
-	 * retried while the job has no record, or after a run that may have exceeded its
-	 * {@link #maxHold()}.
+	 * retried until the job has run once with a cron schedule, after the store has lost
+	 * its record, or after a run that may have exceeded its {@link #maxHold()}.
 	 * <p>
 	 * The pause after an attempt equals the time from the due time to the start of that
 	 * attempt. It is at least a minute or a thirtieth of {@code retryFor}, whichever is
 	 * shorter, and at most a sixth of {@code retryFor}. Each instance reads the record
 	 * once per shortest pause until it has seen the success, and needs two readings
-	 * before an attempt.
+	 * before an attempt. An instance on which the due time has failed usually waits for
+	 * one more, so that another instance gets an attempt.
 	 * <p>
 	 * These cases are rare:
 	 * <ul>
@@ -176,6 +177,8 @@ public @interface ScheduledLock {
 	 * A later failure does not resume them.
 	 * <li>After a success, a changed schedule owes no run before the next time of the
 	 * former schedule.
+	 * <li>The retries follow a cron expression that a {@code @RefreshScope} changes,
+	 * unless it was {@code "-"} at startup.
 	 * <li>If a {@code @Retryable} on the job waits for longer than the pause, another
 	 * instance can make an attempt in between, and both can succeed.
 	 * <li>A due time that {@link OnStoreFailure#SKIP} has left out is retried, too.

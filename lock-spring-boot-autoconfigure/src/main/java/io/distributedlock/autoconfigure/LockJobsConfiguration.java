@@ -73,6 +73,12 @@ class LockJobsConfiguration extends EarlyConfiguration {
 		return new ReadinessListener(require(JobRegistry.class), beans());
 	}
 
+	@Bean
+	@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+	RetriedJobsWait distributedLockRetriedJobsWait() {
+		return new RetriedJobsWait(require(JobRegistry.class));
+	}
+
 	/**
 	 * Tells the jobs that the application's runners have finished. Only a context of a
 	 * {@code SpringApplication} has runners, so any other is ready when it is refreshed.

@@ -1,6 +1,8 @@
 package io.distributedlock.autoconfigure;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +19,8 @@ import io.lettuce.core.resource.ClientResources;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.scope.ScopedObject;
+import org.springframework.beans.factory.BeanNameAware;
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
@@ -30,7 +34,8 @@ import org.springframework.util.ObjectUtils;
  * Executors with {@code await-termination} and {@code @PreDestroy} methods still work
  * when all life cycle phases are over, so the locks are destroyed after them.
  */
-final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextClosedEvent>, AopInfrastructureBean {
+final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextClosedEvent>, BeanNameAware,
+		DisposableBean, AopInfrastructureBean {
 
 	private static final String REDIS_STORE = "io.distributedlock.redis.RedisLockStore";
 
@@ -49,6 +54,13 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 
 	private final List<String> destroyedLast = new CopyOnWriteArrayList<>();
 
+	private String beanName = "";
+
+	private volatile Duration timeout = Duration.ZERO;
+
+	private volatile Runnable beforeLocksStop = () -> {
+	};
+
 	private volatile boolean running;
 
 	LockShutdown(ConfigurableApplicationContext context) {
@@ -56,14 +68,16 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 	}
 
 	@Override
+	public void setBeanName(String name) {
+		this.beanName = name;
+	}
+
+	@Override
 	public void start() {
-		Duration timeout = Binder.get(this.context.getEnvironment())
+		this.timeout = Binder.get(this.context.getEnvironment())
 			.bind("spring.lifecycle.timeout-per-shutdown-phase", Duration.class)
 			.orElseGet(() -> Duration.ofSeconds(30));
-		templates().values()
-			.stream()
-			.filter((template) -> !TEST_STORE.equals(storeType(template)))
-			.forEach((template) -> template.setShutdownTimeout(timeout));
+		waitingTemplates().forEach((template) -> template.setShutdownTimeout(this.timeout));
 		setRunning(true);
 	}
 
@@ -85,6 +99,10 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 				this.destroyedLast.add(name);
 			}
 		});
+		// Locks that stop in their phase wait for the jobs there, as for any holder
+		if (waitingTemplates().stream().map(LockShutdown::storeType).anyMatch(INDEPENDENT_STORES::contains)) {
+			jobWaits().forEach((wait) -> wait.enable(this.timeout));
+		}
 	}
 
 	@Override
@@ -94,6 +112,17 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 
 	private Map<String, LockTemplate> templates() {
 		return this.context.getBeansOfType(LockTemplate.class, false, false);
+	}
+
+	/**
+	 * Return the templates that wait for their holders. Those of a test do not.
+	 */
+	private List<LockTemplate> waitingTemplates() {
+		return templates().values().stream().filter((template) -> !TEST_STORE.equals(storeType(template))).toList();
+	}
+
+	private Collection<RetriedJobsWait> jobWaits() {
+		return this.context.getBeansOfType(RetriedJobsWait.class, false, false).values();
 	}
 
 	private static String storeType(LockTemplate template) {
@@ -123,16 +152,30 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 			.flatMap((type) -> Stream.of(beans.getBeanNamesForType(type, false, false)))
 			.forEach((name) -> addWithDependencies(name, needed));
 		this.destroyedLast.forEach((template) -> addWithDependencies(template, needed));
+		List<String> last = new ArrayList<>(this.destroyedLast);
+		jobWaits().stream().filter(RetriedJobsWait::hasWaited).findAny().ifPresent((wait) -> {
+			// The time that is left is known only when the schedulers are destroyed, so
+			// this bean is destroyed between them and the locks
+			List<LockTemplate> templates = waitingTemplates();
+			this.beforeLocksStop = () -> templates
+				.forEach((template) -> template.setShutdownTimeout(wait.timeForHolders()));
+			last.add(this.beanName);
+		});
 		String[] names = beans.getSingletonNames();
-		for (String template : this.destroyedLast) {
+		for (String late : last) {
 			// Register the newest bean first, which keeps the order in which Spring would
 			// destroy them
 			for (int i = names.length - 1; i >= 0; i--) {
-				if (!needed.contains(names[i])) {
-					beans.registerDependentBean(template, names[i]);
+				if (!needed.contains(names[i]) && !names[i].equals(late)) {
+					beans.registerDependentBean(late, names[i]);
 				}
 			}
 		}
+	}
+
+	@Override
+	public void destroy() {
+		this.beforeLocksStop.run();
 	}
 
 	private void addWithDependencies(String name, Set<String> names) {

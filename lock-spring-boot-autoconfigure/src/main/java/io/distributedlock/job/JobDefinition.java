@@ -10,6 +10,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BinaryOperator;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -45,7 +46,7 @@ public final class JobDefinition {
 	 */
 	private static final long EARLY = 100;
 
-	private final List<Cron> crons = new ArrayList<>();
+	private volatile List<Cron> crons = new ArrayList<>();
 
 	private final List<Long> rates = new ArrayList<>();
 
@@ -60,6 +61,8 @@ public final class JobDefinition {
 	private final boolean retriesCallingTask;
 
 	private final RetryFor retryFor;
+
+	private final Supplier<JobDefinition> readAgain;
 
 	private boolean oneTime;
 
@@ -78,7 +81,16 @@ public final class JobDefinition {
 		this.annotated = isScheduled(method);
 		ScheduledLock lock = AnnotatedElementUtils.findMergedAnnotation(method, ScheduledLock.class);
 		this.retriesCallingTask = lock != null && lock.retryCallingTask();
+		this.readAgain = () -> new JobDefinition(method, resolver, maxTtl, retryFor);
 		annotations(method).forEach((schedule) -> add(schedule, resolver));
+	}
+
+	/**
+	 * Resolve the placeholders of the cron expressions again, as Spring does for each new
+	 * bean in a {@code @RefreshScope}.
+	 */
+	void refreshCrons() {
+		this.crons = this.readAgain.get().crons;
 	}
 
 	/**
@@ -174,6 +186,17 @@ public final class JobDefinition {
 			}
 		}
 		return nextCron(from).stream().filter((due) -> due <= now).findAny();
+	}
+
+	/**
+	 * Return the time from which no attempt for a due time may begin.
+	 */
+	long endOfRetries(long due) {
+		return Math.min(due + this.retryFor.millis(), nextCron(due).orElse(Long.MAX_VALUE));
+	}
+
+	boolean isCronTime(long time) {
+		return nextCron(time - 1).equals(OptionalLong.of(time));
 	}
 
 	String method() {

@@ -270,6 +270,7 @@ public final class JobRun implements CallSteps {
 		if (owner == null) {
 			return CompletableFuture.failedFuture(lost());
 		}
+		this.jobs.retries().locked(this.job, lease);
 		return this.requests.read().thenCompose((snapshot) -> {
 			JobRecord record = new JobRecord(snapshot.text());
 			claimOrSkip(record, snapshot);
@@ -401,6 +402,7 @@ public final class JobRun implements CallSteps {
 			record.set(JobRecord.FAILURE, now);
 			record.set(JobRecord.ERROR, thrown.getClass().getName());
 			this.jobs.failed(claimed.lease(), thrown);
+			this.jobs.retries().failed(this, new OwedRuns(this.job, record, now));
 		}
 		else {
 			record.set(JobRecord.SUCCESS, now);

@@ -1,5 +1,6 @@
 package io.distributedlock.job;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,6 +55,16 @@ final class OwedRunRetry {
 
 	private long latestDue;
 
+	/**
+	 * The due time of the last scheduled run or attempt on this instance.
+	 */
+	private volatile long ownDue;
+
+	/**
+	 * The start of the last run after which this instance has let the others go first.
+	 */
+	private long yieldedAfter;
+
 	private Future<?> attempt = CompletableFuture.completedFuture(true);
 
 	private LockTimer.@Nullable Planned nextCheck;
@@ -70,10 +81,13 @@ final class OwedRunRetry {
 	/**
 	 * Add one of the job's own schedules. The first starts the checks.
 	 */
-	synchronized void add(TriggeredTask task) {
+	void add(TriggeredTask task) {
+		this.job.refreshCrons();
 		this.tasks.add(task);
-		if (this.nextCheck == null) {
-			checkLater();
+		synchronized (this) {
+			if (this.nextCheck == null) {
+				checkLater();
+			}
 		}
 	}
 
@@ -96,6 +110,27 @@ final class OwedRunRetry {
 	Runnable called() {
 		this.calls.incrementAndGet();
 		return this.calls::decrementAndGet;
+	}
+
+	/**
+	 * Note that a run for a due time has begun on this instance.
+	 */
+	void begun(long due) {
+		this.ownDue = due;
+	}
+
+	/**
+	 * Log until when a failed run is retried, if an attempt can follow it.
+	 * @param runs the record with the end of that run
+	 */
+	void announce(long due, OwedRuns runs) {
+		long end = this.job.endOfRetries(due);
+		Duration limit = this.jobs.holdLimit(this.spec);
+		if (hasTasks() && runs.isOwed(due) && runs.pauseEnd(due) < end
+				&& (limit == null || !runs.mayHaveExceeded(due, limit, runs.now()))) {
+			logger.info("Job '%s' has failed for its due time %s, and is retried until %s".formatted(this.spec.key(),
+					Instant.ofEpochMilli(due), Instant.ofEpochMilli(end)));
+		}
 	}
 
 	synchronized void close() {
@@ -132,7 +167,7 @@ final class OwedRunRetry {
 	CompletableFuture<Boolean> check(Executor executor) {
 		this.tasks.removeAll(this.tasks.stream().filter(PlannedTask::isCancelled).toList());
 		OptionalLong now = this.tasks.stream().flatMapToLong((task) -> task.now().stream()).findFirst();
-		if (now.isEmpty() || this.jobs.retries().isStopped()) {
+		if (now.isEmpty() || this.jobs.retries().isStopping()) {
 			return CompletableFuture.completedFuture(false);
 		}
 		this.watches.removeIf(OwedRunWatch::isOver);
@@ -164,11 +199,11 @@ final class OwedRunRetry {
 
 	private void see(Snapshot snapshot) {
 		for (OwedRunWatch watch : this.watches) {
-			watch.see(snapshot).ifPresent((previousStart) -> planAttempt(watch.due(), previousStart));
+			watch.see(snapshot).ifPresent((previousStart) -> planAttempt(watch.due(), previousStart, snapshot.time()));
 		}
 	}
 
-	private void planAttempt(long due, long previousStart) {
+	private void planAttempt(long due, long previousStart, long now) {
 		// Each schedule of a method may name another scheduler
 		TriggeredTask task = this.tasks.stream()
 			.filter((each) -> each.expectedAfter(due - 1).equals(OptionalLong.of(due)))
@@ -178,11 +213,26 @@ final class OwedRunRetry {
 				|| (task.wasScheduledAfter(due) && !this.jobs.retries().isReady())) {
 			return;
 		}
+		if (this.yieldedAfter != previousStart && letsOthersGoFirst(due, now)) {
+			this.yieldedAfter = previousStart;
+			return;
+		}
 		this.attempt = task.scheduler().schedule(task.code().replacedBy(() -> {
 			if (!task.isCancelled()) {
 				task.execute(task.attempt(due, previousStart));
 			}
 		}), Instant.ofEpochMilli(due));
+	}
+
+	/**
+	 * Return whether to put off an attempt by one check, because the job may fail only on
+	 * this instance. An instance that has not tried the due time then comes first. There
+	 * may be none, so neither the first retry of a quick failure nor the last possible
+	 * attempt is put off.
+	 */
+	private boolean letsOthersGoFirst(long due, long now) {
+		long pause = this.job.retryFor().shortestPause();
+		return this.ownDue == due && now > due + 3 * pause && now < this.job.endOfRetries(due) - 2 * pause;
 	}
 
 	private boolean isWorking() {

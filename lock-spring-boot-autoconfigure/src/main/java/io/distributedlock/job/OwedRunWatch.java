@@ -128,6 +128,9 @@ final class OwedRunWatch {
 	}
 
 	private @Nullable String reasonToEnd(long now) {
+		if (!this.job.isCronTime(this.due)) {
+			return "its schedule has changed";
+		}
 		long end = this.due + this.job.retryFor().millis();
 		if (this.job.nextCron(this.due).orElse(Long.MAX_VALUE) <= Math.min(now, end)) {
 			return "its next due time has come";

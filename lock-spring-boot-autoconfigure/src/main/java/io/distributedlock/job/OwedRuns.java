@@ -53,9 +53,15 @@ record OwedRuns(JobDefinition job, JobRecord record, long now) {
 	 * Return whether an attempt for a due time may begin, provided that the lock is free.
 	 */
 	boolean allowsAttempt(long due) {
-		long pauseEnd = this.record.number(JobRecord.END).orElse(lastStart())
-				+ this.job.retryFor().pause(lastStart() - due);
-		return isOwed(due) && this.job.dueTimeToRetry(this.now).equals(OptionalLong.of(due)) && this.now >= pauseEnd;
+		return isOwed(due) && this.job.dueTimeToRetry(this.now).equals(OptionalLong.of(due))
+				&& this.now >= pauseEnd(due);
+	}
+
+	/**
+	 * Return when the pause after the last run for a due time ends.
+	 */
+	long pauseEnd(long due) {
+		return this.record.number(JobRecord.END).orElse(lastStart()) + this.job.retryFor().pause(lastStart() - due);
 	}
 
 	/**
@@ -87,7 +93,7 @@ record OwedRuns(JobDefinition job, JobRecord record, long now) {
 	 * have the outcome of the previous run.
 	 */
 	void begin(Firing firing) {
-		long withoutSuccess = this.record.has(JobRecord.START) ? owedFrom() : this.now + 1;
+		long withoutSuccess = hasRunWithCron() ? owedFrom() : this.now + 1;
 		// An instance whose schedule is disabled keeps what the others have expected
 		long afterSuccess = new DueTimeClaims(this.job, this.record, this.now).nextCron()
 			.orElse(expectedAfter(this.now));
@@ -116,8 +122,16 @@ record OwedRuns(JobDefinition job, JobRecord record, long now) {
 		return this.record.numbers(DueTimeClaims.CRON).anyMatch((claimed) -> claimed == due);
 	}
 
+	/**
+	 * Return whether an instance with a cron schedule has run the job. Until then, a past
+	 * cron time may be one that no instance has ever planned.
+	 */
+	private boolean hasRunWithCron() {
+		return this.record.has(JobRecord.START) && this.record.has(JobRecord.NEXT);
+	}
+
 	private long owedFrom() {
-		if (!this.record.has(JobRecord.START)) {
+		if (!hasRunWithCron()) {
 			return Long.MAX_VALUE;
 		}
 		boolean succeeded = this.record.has(JobRecord.END) && !this.record.has(JobRecord.ERROR);

@@ -2,15 +2,17 @@ package io.distributedlock.job;
 
 import java.time.Duration;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
+import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.ReleasingFuture;
@@ -34,11 +36,18 @@ public final class RetriedJobs {
 
 	private final Map<String, OwedRunRetry> byKey = new ConcurrentHashMap<>();
 
+	/**
+	 * The last holder of each job's lock on this instance.
+	 */
+	private final Map<String, Holder> holders = new ConcurrentHashMap<>();
+
 	private final JobRegistry jobs;
 
 	private final Warnings warnings;
 
 	private volatile boolean ready;
+
+	private volatile boolean stopping;
 
 	private volatile boolean stopped;
 
@@ -64,11 +73,27 @@ public final class RetriedJobs {
 	 * @param stopped whether it has
 	 */
 	public void setStopped(boolean stopped) {
+		this.stopping = stopped;
 		this.stopped = stopped;
 	}
 
-	boolean isStopped() {
-		return this.stopped;
+	/**
+	 * Plan no further attempts, because the current thread closes the application.
+	 * @return tells whether there is a run to wait for. One that has lost its lock cannot
+	 * record a success, and one that has caused the shutdown cannot end before it
+	 */
+	public BooleanSupplier beginShutdown() {
+		this.stopping = true;
+		// Outside a job, this thread may have begun an asynchronous run that goes on
+		Thread closingJob = (Firing.bound() != null) ? Thread.currentThread() : null;
+		return () -> this.holders.values()
+			.stream()
+			.anyMatch(
+					(holder) -> holder.lease().isHeld() && !holder.thread().equals(closingJob) && !holder.isExiting());
+	}
+
+	boolean isStopping() {
+		return this.stopping;
 	}
 
 	OwedRunRetry of(JobDefinition job, LockSpec spec) {
@@ -95,9 +120,23 @@ public final class RetriedJobs {
 	}
 
 	/**
-	 * Log a run that has begun, if it is a further attempt.
+	 * Note that a call on the current thread has got the lock of its job.
+	 */
+	void locked(JobDefinition job, LockLease lease) {
+		Holder outer = this.holders.get(lease.key());
+		if (job.hasRetryFor() && (outer == null || !outer.lease().isHeld())) {
+			this.holders.put(lease.key(), new Holder(lease, Thread.currentThread()));
+		}
+	}
+
+	/**
+	 * Note a run that has begun, and log it if it is a further attempt.
 	 */
 	void begun(String key, Firing firing) {
+		OwedRunRetry retry = this.byKey.get(key);
+		if (retry != null && firing.kind() == Kind.CRON) {
+			retry.begun(firing.due());
+		}
 		if (firing.isOwedRun()) {
 			logger.info("Job '%s' is retried for its due time %s, which has had no successful run".formatted(key,
 					firing.dueTime()));
@@ -114,11 +153,24 @@ public final class RetriedJobs {
 			return thrown;
 		}
 		String message = ("Job '%s' has ended after Spring stopped its beans, so its run counts as failed, and "
-				+ "may be retried. To let it finish in time, leave await-termination off, and see "
-				+ "docs/operations/shutdown.md.")
+				+ "may be retried. A shutdown waits for a run for at most "
+				+ "'spring.lifecycle.timeout-per-shutdown-phase'. See docs/operations/shutdown.md.")
 			.formatted(LockException.printable(key));
 		logger.warn(message);
 		return new CancellationException(message);
+	}
+
+	/**
+	 * Log the pending retry of a run that has failed.
+	 * @param runs the record with the end of that run
+	 */
+	void failed(JobRun run, OwedRuns runs) {
+		Firing firing = run.firing();
+		// The further calls of a @Retryable would repeat the line
+		if (runs.job().hasRetryFor() && firing.kind() == Kind.CRON && firing.attempts().runs() == 1
+				&& obstacleAt(firing.due(), runs.job(), run.spec()) == null) {
+			of(runs.job(), run.spec()).announce(firing.due(), runs);
+		}
 	}
 
 	/**
@@ -139,7 +191,8 @@ public final class RetriedJobs {
 			return ", because the job has no record. See docs/reference/scheduled-jobs-limitations.md";
 		}
 		if (!job.hasSchedule()) {
-			return ", because another task calls the job. Put the cron expression on the job's own method";
+			return ", because another task calls the job, or its schedule was disabled at startup. "
+					+ "Start the application with a cron expression on the job's own method";
 		}
 		OwedRunRetry retry = of(job, spec);
 		if (!retry.hasTasks()) {
@@ -150,10 +203,10 @@ public final class RetriedJobs {
 	}
 
 	private static @Nullable String obstacleAt(long due, JobDefinition job, LockSpec spec) {
-		if (!job.nextCron(due - 1).equals(OptionalLong.of(due))) {
+		if (!job.isCronTime(due)) {
 			return ", because its scheduler has another time zone than the JVM. Set the zone of its @Scheduled";
 		}
-		long time = Math.min(job.nextCron(due).orElse(Long.MAX_VALUE) - due, job.retryFor().millis());
+		long time = job.endOfRetries(due) - due;
 		if (time <= job.retryFor().shortestPause()) {
 			return " where the retries would end within their first pause. Set it to the time between two runs";
 		}
@@ -188,6 +241,19 @@ public final class RetriedJobs {
 
 	Iterable<OwedRunRetry> all() {
 		return this.byKey.values();
+	}
+
+	private record Holder(LockLease lease, Thread thread) {
+
+		/**
+		 * Return whether the thread is in {@code System.exit}, which never returns.
+		 */
+		boolean isExiting() {
+			return Stream.of(this.thread.getStackTrace())
+				.anyMatch((frame) -> frame.getClassName().equals("java.lang.Shutdown")
+						&& frame.getMethodName().equals("exit"));
+		}
+
 	}
 
 }

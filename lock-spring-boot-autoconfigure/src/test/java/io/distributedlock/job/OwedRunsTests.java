@@ -83,6 +83,7 @@ class OwedRunsTests {
 		int outcome = random.nextInt(3);
 		record.remove(JobRecord.END, JobRecord.ERROR);
 		record.set(JobRecord.START, start);
+		record.set(JobRecord.NEXT, (start / HOUR + 1) * HOUR);
 		if (outcome < 2) {
 			record.set(JobRecord.END, end);
 			record.set((outcome == 0) ? JobRecord.SUCCESS : JobRecord.ERROR, end);

@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CancellationException;
@@ -34,6 +35,7 @@ import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
@@ -84,6 +86,120 @@ class RetryForTests {
 		assertThat(status(instance).nextDue()).isEqualTo("2026-12-02T06:00:00Z");
 		assertThat(this.log.messages()).filteredOn((line) -> line.contains("Job 'job' is retried")).hasSize(1);
 		assertThat(this.log.warnings()).isEmpty();
+	}
+
+	@Test
+	void failureSaysUntilWhenTheJobIsRetried() {
+		Instance instance = start("second-cron=0 0 9 * * *");
+		this.script.add(FAILS);
+		this.world.until(0);
+		failManually(instance);
+		this.world.until(10);
+		assertThat(this.log.messages()).filteredOn((line) -> line.contains("retried until"))
+			.containsExactly(
+					"Job 'job' has failed for its due time 2026-12-01T06:00:00Z, and is retried until 2026-12-01T09:00:00Z");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "retry-for=0", "retry-for=10m", "distributed-lock.max-hold=10m",
+			"distributed-lock.locks.job.min-hold=7h" })
+	void failureThatNoAttemptCanFollowPromisesNone(String setting) {
+		start(setting);
+		this.script.add(() -> {
+			this.world.skipTo(10);
+			FAILS.run();
+		});
+		this.world.until(20);
+		assertThat(this.starts).containsExactly(0);
+		assertThat(this.log.messages()).noneMatch((line) -> line.contains("retried until"));
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void firstCronWaitsForItsDueTimeAfterAManualRun(boolean fails) {
+		Instance disabled = start("cron=-");
+		if (fails) {
+			failManually(disabled);
+		}
+		else {
+			disabled.context.getBean(Work.class).run();
+		}
+		assertThatFirstCronWaitsAndIsThenRetried();
+	}
+
+	@Test
+	void firstCronWaitsForItsDueTimeAfterAFixedRate() {
+		Instance old = this.world.add();
+		old.context.registerBean(FixedRate.class);
+		old.context.refresh();
+		old.act();
+		assertThat(status(old).outcome()).isEqualTo("succeeded");
+		assertThatFirstCronWaitsAndIsThenRetried();
+	}
+
+	private void assertThatFirstCronWaitsAndIsThenRetried() {
+		this.world.close();
+		this.starts.clear();
+		this.world.skipTo(30);
+		start();
+		this.script.add(FAILS);
+		this.world.until(40);
+		this.world.skipTo(DAY - 1);
+		this.world.until(DAY + 10);
+		assertThat(this.starts).containsExactly(DAY, DAY + 1);
+		assertThat(this.log.warnings()).isEmpty();
+	}
+
+	@Test
+	void healthyInstanceGetsAnAttemptAlthoughTheBrokenOnesCheckFirst() {
+		for (int i = 0; i < 2; i++) {
+			Instance instance = this.world.add();
+			instance.context.registerBean(Work.class, () -> new Work(FAILS));
+			instance.context.refresh();
+		}
+		Instance healthy = start();
+		this.world.until(10);
+		assertThat(status(healthy).outcome()).isEqualTo("succeeded");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "-, 360, 11", "0 7 6 * * *, 6, 4" })
+	void singleInstanceKeepsAboutAsManyAttemptsIncludingTheLastPossibleOne(String nextDue, int minutes, int attempts) {
+		start("second-cron=" + nextDue);
+		this.script.addAll(Collections.nCopies(100, FAILS));
+		this.world.until(minutes);
+		assertThat(this.starts).hasSize(attempts);
+	}
+
+	@Test
+	void retriesFollowARefreshedCron() {
+		refresh(start("cron=0 30 6 * * *"), "cron=0 0 6 * * *");
+		this.script.add(FAILS);
+		this.world.until(400);
+		assertThat(this.starts).containsExactly(0, 1);
+		assertThat(this.log.warnings()).isEmpty();
+	}
+
+	@Test
+	void refreshThatRemovesAFailedDueTimeEndsItsRetriesWithOneWarning() {
+		Instance instance = start();
+		this.script.add(FAILS);
+		this.world.until(0);
+		refresh(instance, "cron=0 0 20 * * *");
+		this.world.until(400);
+		assertThat(this.starts).containsExactly(0);
+		assertThat(this.log.warnings()).singleElement().asString().contains("06:00:00Z", "its schedule has changed");
+	}
+
+	/**
+	 * Replace the job's bean, as a {@code @RefreshScope} does.
+	 */
+	private static void refresh(Instance instance, String property) {
+		TestPropertyValues.of(property).applyTo(instance.context);
+		String name = instance.context.getBeanNamesForType(Work.class)[0];
+		instance.context.getDefaultListableBeanFactory().destroySingleton(name);
+		instance.scheduler.entries.forEach((entry) -> entry.cancel(false));
+		instance.context.getBean(name);
 	}
 
 	@Test
@@ -185,7 +301,7 @@ class RetryForTests {
 			this.script.add(FAILS);
 		}
 		this.world.until(400);
-		assertThat(this.starts).containsExactly(0, 1, 2, 4, 8, 16, 32, 64, 124, 184, 244, 304);
+		assertThat(this.starts).containsExactly(0, 1, 2, 5, 11, 23, 47, 95, 156, 217, 278, 339);
 		assertThat(this.log.warnings()).hasSize(2).allMatch((line) -> line.contains("its retryFor is over"));
 		assertThat(summary(instance).failing()).isTrue();
 	}
@@ -291,7 +407,7 @@ class RetryForTests {
 		start("distributed-lock.max-hold=10m");
 		this.script.add(this.world::expireLock);
 		this.world.until(DAY + 130);
-		assertThat(this.starts).containsExactly(0, DAY + 60, DAY + 120);
+		assertThat(this.starts).containsExactly(0, DAY + 60, DAY + 121);
 	}
 
 	@Test
@@ -303,7 +419,7 @@ class RetryForTests {
 		this.world.until(10);
 		this.world.down = false;
 		this.world.until(20);
-		assertThat(this.starts).containsExactly(0, 12);
+		assertThat(this.starts).containsExactly(0, 13);
 	}
 
 	@ParameterizedTest
@@ -493,6 +609,15 @@ class RetryForTests {
 		@ScheduledLock(name = "job", retryFor = "${retry-for:6h}")
 		Mono<Void> run() {
 			return Mono.fromFuture(this.work);
+		}
+
+	}
+
+	static class FixedRate {
+
+		@Scheduled(fixedRateString = "24h")
+		@ScheduledLock(name = "job")
+		void run() {
 		}
 
 	}

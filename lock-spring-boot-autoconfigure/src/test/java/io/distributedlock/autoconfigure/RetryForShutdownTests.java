@@ -1,0 +1,210 @@
+package io.distributedlock.autoconfigure;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+import io.distributedlock.ScheduledLock;
+import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.LockStore;
+import io.distributedlock.test.TestLocksAutoConfiguration;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
+import org.springframework.boot.autoconfigure.context.LifecycleAutoConfiguration;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+/**
+ * Tests for {@link RetriedJobsWait}. The jobs run on threads that Spring does not wait
+ * for, and the shutdown timeout is longer than a test may take.
+ */
+@Timeout(120)
+@Tag("internals")
+class RetryForShutdownTests {
+
+	private static final Duration PATIENCE = Duration.ofMinutes(1);
+
+	private final MemoryLockStore store = new MemoryLockStore();
+
+	private final AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
+
+	private final CompletableFuture<Void> work = new CompletableFuture<>();
+
+	@AfterEach
+	void endWork() {
+		this.work.complete(null);
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "blocking", "reactive", "lazy", "restarted" })
+	void runEndsBeforeTheBeansAreDestroyedAndCountsAsASuccess(String kind) {
+		if (kind.equals("lazy")) {
+			this.context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor());
+		}
+		Jobs jobs = start("distributed-lock.max-hold=1h");
+		if (kind.equals("restarted")) {
+			this.context.stop();
+			this.context.start();
+		}
+		begin(kind.equals("reactive") ? () -> jobs.reactive(this.work).subscribe() : () -> jobs.run(this.work::join));
+		Thread closing = new Thread(this.context::close);
+		closing.start();
+		await().atMost(PATIENCE).until(() -> closing.getState() == Thread.State.TIMED_WAITING);
+		this.work.complete(null);
+		await().atMost(PATIENCE).until(() -> !closing.isAlive());
+		assertThat(record(kind.equals("reactive") ? "reactive" : "job")).contains("success=");
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void runThatOutlastsTheTimeoutFailsAndTheWarningNamesTheTimeout(CapturedOutput output) {
+		this.context.registerBean(DisposableBean.class, () -> () -> {
+			endWork();
+			await().atMost(PATIENCE).until(() -> record("job").contains("end="));
+		});
+		Jobs jobs = start("spring.lifecycle.timeout-per-shutdown-phase=50ms");
+		begin(() -> jobs.run(this.work::join));
+		this.context.close();
+		assertThat(record("job")).contains("error=");
+		assertThat(output).containsPattern("counts as failed.*timeout-per-shutdown-phase");
+	}
+
+	@Test
+	void jobWithoutRetryForDoesNotHoldUpTheBeans() {
+		this.context.registerBean(DisposableBean.class, () -> this::endWork);
+		Jobs jobs = start("distributed-lock.locks.job.retry-for=0");
+		begin(() -> jobs.run(this.work::join));
+		assertThat(inThread(this.context::close)).succeedsWithin(PATIENCE);
+	}
+
+	@Test
+	@Tag("full")
+	void runThatHasExceededItsMaxHoldIsNotAwaited() {
+		Jobs jobs = start("distributed-lock.max-hold=2s", "distributed-lock.ttl=2s");
+		begin(() -> jobs.run(this.work::join));
+		assertThat(inThread(this.context::close)).succeedsWithin(PATIENCE);
+	}
+
+	@Test
+	void runUnderTestLocksIsNotAwaited() {
+		this.context.register(TestLocksAutoConfiguration.class);
+		Jobs jobs = refresh();
+		begin(() -> jobs.run(this.work::join));
+		assertThat(inThread(this.context::close)).succeedsWithin(PATIENCE);
+	}
+
+	@Test
+	void jobThatClosesItsContextIsNotAwaited() {
+		Jobs jobs = start();
+		CompletableFuture<Void> closed = new CompletableFuture<>();
+		new Thread(() -> jobs.run(() -> {
+			this.context.close();
+			closed.complete(null);
+		})).start();
+		assertThat(closed).succeedsWithin(PATIENCE);
+	}
+
+	@Test
+	@Tag("full")
+	void jobThatExitsTheJvmIsNotAwaited() throws Exception {
+		ProcessBuilder command = new ProcessBuilder(ProcessHandle.current().info().command().orElseThrow(),
+				"-XX:TieredStopAtLevel=1", ExitingJob.class.getName());
+		command.environment().put("CLASSPATH", System.getProperty("java.class.path"));
+		Process process = command.redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
+		try {
+			assertThat(process.onExit().thenApply(Process::exitValue)).succeedsWithin(PATIENCE)
+				.isEqualTo(ExitingJob.STATUS);
+		}
+		finally {
+			process.destroyForcibly();
+		}
+	}
+
+	@Test
+	@Tag("full")
+	@ExtendWith(OutputCaptureExtension.class)
+	void hungRunUnderAwaitTerminationDoesNotGetAThirdTimeout(CapturedOutput output) {
+		ThreadPoolTaskScheduler scheduler = new ThreadPoolTaskScheduler();
+		scheduler.setWaitForTasksToCompleteOnShutdown(true);
+		scheduler.setAwaitTerminationSeconds(1);
+		this.context.registerBean(ThreadPoolTaskScheduler.class, () -> scheduler);
+		Jobs jobs = start("spring.lifecycle.timeout-per-shutdown-phase=1s");
+		begin(() -> scheduler.execute(() -> jobs.run(this.work::join)));
+		this.context.close();
+		assertThat(output).containsPattern("Waiting up to [1-5]\\d\\d ms for the release");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "5, 5, 30", "30, 30, 30", "30, 40, 20", "30, 60, 3", "5, 90, 25" })
+	void holdersGiveUpOnlyTheTimeThatTheJobsHaveAddedBeyondTwoTimeouts(long waited, long elapsed, long left) {
+		assertThat(RetriedJobsWait.timeForHolders(30, waited, elapsed)).isEqualTo(left);
+	}
+
+	private Jobs start(String... properties) {
+		this.context.registerBean(LockStore.class, () -> this.store);
+		return refresh(properties);
+	}
+
+	private Jobs refresh(String... properties) {
+		TestPropertyValues.of("spring.lifecycle.timeout-per-shutdown-phase=5m").and(properties).applyTo(this.context);
+		this.context.register(Jobs.class, LifecycleAutoConfiguration.class, DistributedLockAutoConfiguration.class);
+		this.context.refresh();
+		return this.context.getBean(Jobs.class);
+	}
+
+	private void begin(Runnable call) {
+		new Thread(call).start();
+		await().atMost(PATIENCE).until(() -> this.work.getNumberOfDependents() > 0);
+	}
+
+	private static CompletableFuture<Void> inThread(Runnable action) {
+		return CompletableFuture.runAsync(action, (task) -> new Thread(task).start());
+	}
+
+	private String record(String job) {
+		return this.store.jobRecords().read(job + "::all").toCompletableFuture().join().text();
+	}
+
+	static class Jobs {
+
+		// A constant key makes a job of a method with parameters
+		@ScheduledLock(name = "job", key = "'all'", retryFor = "6h")
+		void run(Runnable body) {
+			body.run();
+		}
+
+		@ScheduledLock(name = "reactive", key = "'all'", retryFor = "6h")
+		Mono<Void> reactive(CompletableFuture<Void> work) {
+			return Mono.fromFuture(work);
+		}
+
+	}
+
+	public static final class ExitingJob {
+
+		static final int STATUS = 45;
+
+		public static void main(String[] arguments) {
+			RetryForShutdownTests application = new RetryForShutdownTests();
+			application.context.registerShutdownHook();
+			application.start().run(() -> System.exit(STATUS));
+		}
+
+	}
+
+}
