@@ -3,15 +3,20 @@ package io.distributedlock.recipes.tenants;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
+import java.util.ArrayList;
 import java.util.List;
 
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.job.DueTime;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 
 import org.springframework.scheduling.annotation.Scheduled;
 
 class NightlyBilling {
+
+	private static final Log logger = LogFactory.getLog(NightlyBilling.class);
 
 	private final Tenants tenants;
 
@@ -26,6 +31,7 @@ class NightlyBilling {
 	@ScheduledLock(name = "nightly-billing", retryFor = "6h")
 	void billAll() {
 		LocalDate day = LocalDate.ofInstant(DueTime.current().orElseGet(Instant::now), ZoneOffset.UTC);
+		List<String> failed = new ArrayList<>();
 		for (String tenant : this.tenants.all()) {
 			try {
 				this.billing.bill(tenant, day);
@@ -33,6 +39,13 @@ class NightlyBilling {
 			catch (DuplicateCallException ignored) {
 				// already billed
 			}
+			catch (RuntimeException ex) {
+				logger.error("Could not bill " + tenant, ex);
+				failed.add(tenant);
+			}
+		}
+		if (!failed.isEmpty()) {
+			throw new IllegalStateException("Not billed: " + failed);
 		}
 	}
 

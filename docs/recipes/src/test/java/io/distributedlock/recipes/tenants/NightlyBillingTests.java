@@ -5,7 +5,6 @@ import java.time.LocalDate;
 import java.util.List;
 import java.util.Optional;
 
-import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.job.DueTime;
 import io.distributedlock.recipes.tenants.Billing.Invoices;
@@ -25,7 +24,6 @@ import org.springframework.test.context.TestPropertySource;
 import org.springframework.test.context.bean.override.mockito.MockitoBean;
 import org.springframework.test.context.junit.jupiter.SpringJUnitConfig;
 
-import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
@@ -73,9 +71,18 @@ class NightlyBillingTests {
 	}
 
 	@Test
+	void tenantThatKeepsFailingDoesNotBlockTheOthers() {
+		willThrow(new IllegalStateException("The address is invalid")).given(this.invoices).create("b", DAY);
+		assertThatIllegalStateException().isThrownBy(() -> attempt(DAY));
+		assertThatIllegalStateException().isThrownBy(() -> attempt(DAY));
+		then(this.invoices).should().create("a", DAY);
+		then(this.invoices).should().create("c", DAY);
+	}
+
+	@Test
 	void tenantThatAKilledInstanceStillLocksIsNotLost() {
 		Simulation killed = this.locks.holdElsewhere("billing::b:2026-12-01");
-		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> attempt(DAY));
+		assertThatIllegalStateException().isThrownBy(() -> attempt(DAY));
 		killed.close();
 		attempt(DAY);
 		this.tenants.all().forEach((tenant) -> then(this.invoices).should().create(tenant, DAY));

@@ -1,10 +1,12 @@
 package io.distributedlock.recipes.batch;
 
 import java.time.Clock;
+import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneId;
 
 import io.distributedlock.ScheduledLock;
+import io.distributedlock.job.DueTime;
 
 import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.job.Job;
@@ -36,16 +38,17 @@ class Billing {
 	@Scheduled(cron = "0 0 5,11,17 * * *", zone = "Europe/Vienna")
 	@ScheduledLock(name = "billing")
 	void bill() throws JobExecutionException {
-		LocalDate day = LocalDate.ofInstant(this.clock.instant(), ZoneId.of("Europe/Vienna"));
-		JobParameters today = new JobParametersBuilder().addLocalDate("day", day).toJobParameters();
-		JobExecution last = this.repository.getLastJobExecution(this.job.getName(), today);
+		Instant due = DueTime.current().orElseGet(this.clock::instant);
+		LocalDate day = LocalDate.ofInstant(due, ZoneId.of("Europe/Vienna"));
+		JobParameters parameters = new JobParametersBuilder().addLocalDate("day", day).toJobParameters();
+		JobExecution last = this.repository.getLastJobExecution(this.job.getName(), parameters);
 		if (last != null && last.getStatus() == BatchStatus.COMPLETED) {
 			return;
 		}
 		if (last != null && last.isRunning()) {
 			this.operator.recover(last); // it no longer holds the lock
 		}
-		BatchStatus status = this.operator.start(this.job, today).getStatus();
+		BatchStatus status = this.operator.start(this.job, parameters).getStatus();
 		if (status != BatchStatus.COMPLETED) {
 			throw new JobExecutionException("Billing is " + status);
 		}

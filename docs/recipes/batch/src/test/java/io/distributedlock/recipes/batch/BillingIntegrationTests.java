@@ -6,9 +6,11 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.LocalDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -18,6 +20,7 @@ import java.util.stream.Stream;
 
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.job.DueTime;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -25,6 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.mockito.MockedStatic;
 import redis.embedded.RedisServer;
 
 import org.springframework.batch.core.BatchStatus;
@@ -48,6 +52,7 @@ import org.springframework.util.Assert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.mockito.Mockito.mockStatic;
 
 /**
  * Tests that the recipe for Spring Batch bills each customer once.
@@ -102,6 +107,19 @@ class BillingIntegrationTests {
 		bill();
 		assertThat(invoices()).isEqualTo(CUSTOMERS);
 		assertThat(executions()).containsExactly("FAILED", "COMPLETED");
+	}
+
+	@Test
+	void attemptAfterMidnightBillsTheDayThatWasDue() throws Exception {
+		start((customer) -> {
+		});
+		try (MockedStatic<DueTime> dueTime = mockStatic(DueTime.class)) {
+			dueTime.when(DueTime::current).thenReturn(Optional.of(Instant.parse("2026-11-30T16:00:00Z")));
+			bill();
+		}
+		assertThat(this.application.getBean(JdbcTemplate.class)
+			.queryForList("select parameter_value from batch_job_execution_params", String.class))
+			.containsExactly("2026-11-30");
 	}
 
 	@Test
