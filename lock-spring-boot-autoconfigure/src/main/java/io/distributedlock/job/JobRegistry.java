@@ -155,13 +155,14 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 	public void add(JobDefinition job, Class<?> beanClass, LockSpec spec, boolean keyed) {
 		// Only a job with an exclusive lock has a record, and so a history to report
 		JobHistory history = (spec.permits() == 1) ? register(keyed ? spec.name() : spec.key(), job, keyed) : null;
+		this.retries.add(job);
 		this.tasks.add(job, beanClass, (task) -> {
 			this.clockChanges.check(task, spec.name());
 			if (history != null && !keyed) {
 				history.ofKey(spec.key()).addOwn(task);
 			}
 			if (job.hasRetryFor() && task instanceof TriggeredTask triggered) {
-				this.retries.of(job, spec).add(triggered);
+				this.retries.scheduled(job, spec, triggered);
 			}
 		});
 	}

@@ -81,13 +81,10 @@ final class OwedRunRetry {
 	/**
 	 * Add one of the job's own schedules. The first starts the checks.
 	 */
-	void add(TriggeredTask task) {
-		this.job.refreshCrons();
+	synchronized void add(TriggeredTask task) {
 		this.tasks.add(task);
-		synchronized (this) {
-			if (this.nextCheck == null) {
-				checkLater();
-			}
+		if (this.nextCheck == null) {
+			checkLater();
 		}
 	}
 

@@ -2,6 +2,7 @@ package io.distributedlock.job;
 
 import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -40,6 +41,12 @@ public final class RetriedJobs {
 	 * The last holder of each job's lock on this instance.
 	 */
 	private final Map<String, Holder> holders = new ConcurrentHashMap<>();
+
+	/**
+	 * A job has several definitions, because its method is read for each class through
+	 * which it can be called.
+	 */
+	private final Set<JobDefinition> definitions = ConcurrentHashMap.newKeySet();
 
 	private final JobRegistry jobs;
 
@@ -96,7 +103,23 @@ public final class RetriedJobs {
 		return this.stopping;
 	}
 
-	OwedRunRetry of(JobDefinition job, LockSpec spec) {
+	void add(JobDefinition job) {
+		if (job.hasRetryFor()) {
+			this.definitions.add(job);
+		}
+	}
+
+	/**
+	 * Add one of a job's own schedules, which may differ from those at startup.
+	 */
+	void scheduled(JobDefinition job, LockSpec spec, TriggeredTask task) {
+		this.definitions.stream()
+			.filter((each) -> each.method().equals(job.method()))
+			.forEach(JobDefinition::refreshCrons);
+		of(job, spec).add(task);
+	}
+
+	private OwedRunRetry of(JobDefinition job, LockSpec spec) {
 		return this.byKey.computeIfAbsent(spec.key(), (key) -> new OwedRunRetry(this.jobs, job, spec, this.warnings));
 	}
 

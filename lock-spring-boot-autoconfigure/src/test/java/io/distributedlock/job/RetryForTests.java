@@ -14,6 +14,7 @@ import java.util.concurrent.Future;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.ScheduledLock;
+import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.job.SimulatedDeployment.Instance;
 import io.distributedlock.job.SimulatedDeployment.PlannedFailure;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.Banner;
 import org.springframework.boot.WebApplicationType;
@@ -40,6 +42,7 @@ import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.test.util.ReflectionTestUtils;
+import org.springframework.util.ReflectionUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -173,10 +176,20 @@ class RetryForTests {
 
 	@Test
 	void retriesFollowARefreshedCron() {
-		refresh(start("cron=0 30 6 * * *"), "cron=0 0 6 * * *");
+		Instance instance = withWork(this.world.add("cron=0 30 6 * * *"));
+		// As for a scoped proxy, the method is read again for the class of the proxy
+		instance.context.registerBean(SmartInitializingSingleton.class,
+				() -> () -> instance.context.getBean(LockAdvisor.class)
+					.getPointcut()
+					.getMethodMatcher()
+					.matches(ReflectionUtils.findMethod(Work.class, "run"),
+							instance.context.getBean(Work.class).getClass()));
+		instance.context.refresh();
+		refresh(instance, "cron=0 0 6 * * *");
 		this.script.add(FAILS);
 		this.world.until(400);
 		assertThat(this.starts).containsExactly(0, 1);
+		assertThat(status(instance).nextDue()).isEqualTo("2026-12-02T06:00:00Z");
 		assertThat(this.log.warnings()).isEmpty();
 	}
 
