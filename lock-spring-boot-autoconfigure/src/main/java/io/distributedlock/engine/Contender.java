@@ -105,6 +105,8 @@ final class Contender {
 	 */
 	private volatile boolean leaseLost;
 
+	private volatile boolean revoked;
+
 	private volatile boolean broken;
 
 	private volatile boolean awaitedByOverdueWaiter;
@@ -491,6 +493,17 @@ final class Contender {
 
 	boolean isLeaseLost() {
 		return this.leaseLost;
+	}
+
+	/**
+	 * Record that a grant which is still under way may have been released by force.
+	 */
+	void markRevoked() {
+		this.revoked = true;
+	}
+
+	boolean isRevoked() {
+		return this.revoked;
 	}
 
 	/**

@@ -322,10 +322,23 @@ final class LeaseWatch {
 	 * End the lease of an owner whose lock was released by force.
 	 */
 	void releasedByForce(String owner) {
-		QueueKey queueKey = this.dispatcher.hinted(owner) ? null : this.queues.find(owner);
+		QueueKey queueKey = findRevokedHolder(owner);
 		if (queueKey != null) {
 			loseOwner(queueKey, owner, RELEASED_BY_FORCE);
 		}
+	}
+
+	/**
+	 * Return the queue of an owner after a forced release, or null if it has not won the
+	 * lock. An owner that still contends asks again. Its grant may already be under way,
+	 * so its lease will be checked, too.
+	 */
+	private @Nullable QueueKey findRevokedHolder(String owner) {
+		Contender contender = this.dispatcher.find(owner);
+		if (contender != null) {
+			contender.markRevoked();
+		}
+		return this.dispatcher.hinted(owner) ? null : this.queues.find(owner);
 	}
 
 	/**
@@ -382,13 +395,13 @@ final class LeaseWatch {
 	// Checks of leases that are in doubt
 
 	/**
-	 * Ask the store whether an owner still holds the lock that it has won.
-	 * @param reason why the lease is lost if the owner does not
+	 * Ask the store whether an owner still holds its lock, after a message that it was
+	 * released by force.
 	 */
-	void checkOwner(String owner, String reason) {
-		QueueKey queueKey = this.queues.find(owner);
+	void revoked(String owner) {
+		QueueKey queueKey = findRevokedHolder(owner);
 		if (queueKey != null) {
-			checkOwner(queueKey, owner, reason);
+			checkOwner(queueKey, owner, RELEASED_BY_FORCE);
 		}
 	}
 

@@ -145,9 +145,7 @@ final class LockEngine implements StoreListener {
 
 	@Override
 	public void revoked(String owner) {
-		if (!this.dispatcher.hinted(owner)) {
-			this.watch.checkOwner(owner, LeaseWatch.RELEASED_BY_FORCE);
-		}
+		this.watch.revoked(owner);
 	}
 
 	@Override

@@ -377,6 +377,9 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 		if (contender.isLeaseLost()) {
 			this.watch.loseOwner(queueKey, contender.request().owner(), LeaseWatch.NOT_THE_HOLDER);
 		}
+		else if (contender.isRevoked()) {
+			this.watch.checkOwner(queueKey, contender.request().owner(), LeaseWatch.RELEASED_BY_FORCE);
+		}
 		return true;
 	}
 
