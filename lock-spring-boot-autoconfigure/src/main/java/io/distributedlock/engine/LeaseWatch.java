@@ -152,7 +152,8 @@ final class LeaseWatch {
 	}
 
 	private boolean stopRenewingIfOrphaned(HeldLease lease) {
-		if (!lease.isOrphaned()) {
+		// The thread may have released the lease and ended since the visit began
+		if (!lease.isOrphaned() || lease.hasEnded()) {
 			return false;
 		}
 		lease.stopRenewing();
