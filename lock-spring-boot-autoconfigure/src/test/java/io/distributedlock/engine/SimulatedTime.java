@@ -50,7 +50,7 @@ public final class SimulatedTime {
 	/**
 	 * Plan a task after a delay in nanoseconds.
 	 */
-	synchronized void schedule(Runnable task, long delay) {
+	public synchronized void schedule(Runnable task, long delay) {
 		long due = this.now + Math.min(Math.max(delay, 0), Long.MAX_VALUE - this.now);
 		this.tasks.add(new Task(due, this.planned++, task));
 	}
@@ -90,7 +90,7 @@ public final class SimulatedTime {
 	/**
 	 * Plans a task after a delay in nanoseconds, like {@link SimulatedTime#schedule}.
 	 */
-	interface Scheduler {
+	public interface Scheduler {
 
 		void schedule(Runnable task, long delay);
 
