@@ -119,7 +119,8 @@ public interface LockOperations {
 	 * of their keys, and takes free ones together. A lease that runs out meanwhile is
 	 * taken again. If a key occurs twice, the specification with the fewest permits
 	 * counts, or else the first. The wait time of each lock counts from the start of the
-	 * call, so the call waits no longer than the longest wait time.
+	 * call, so the call waits for other callers no longer than the longest wait time. If
+	 * the store is slow, each request can add a response timeout.
 	 * @param specs the locks and their settings, from 1 to {@link LockLeases#MAX_SIZE}
 	 * @return the leases, to be closed by the caller
 	 * @throws LockNotAcquiredException if another caller held one of the locks until its
