@@ -74,6 +74,12 @@ final class SpellingsLease extends ThreadBoundLease {
 	}
 
 	@Override
+	protected void expectRelease(CompletionStage<?> briefWait) {
+		expectRelease(this.current, briefWait);
+		expectRelease(this.former, briefWait);
+	}
+
+	@Override
 	protected String explainLoss() {
 		return explainLoss(this.current.isHeld() ? this.former : this.current);
 	}

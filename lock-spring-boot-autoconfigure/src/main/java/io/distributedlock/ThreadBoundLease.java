@@ -172,6 +172,29 @@ public abstract class ThreadBoundLease implements LockLease {
 	}
 
 	/**
+	 * Implement {@link #expectRelease(LockLease, CompletionStage)}.
+	 * @param briefWait ends with the release, or when it is no longer expected
+	 * @hidden
+	 */
+	@InternalApi
+	protected void expectRelease(CompletionStage<?> briefWait) {
+	}
+
+	/**
+	 * Let the callers of this instance wait briefly for a lease whose work is cancelled,
+	 * even if they would not wait otherwise.
+	 * @param lease the lease
+	 * @param briefWait ends with the release, or when it is no longer expected
+	 * @hidden
+	 */
+	@InternalApi
+	public static void expectRelease(LockLease lease, CompletionStage<?> briefWait) {
+		if (lease instanceof ThreadBoundLease bound) {
+			bound.expectRelease(briefWait);
+		}
+	}
+
+	/**
 	 * See {@link #explainLoss(LockLease)}.
 	 * @return the sentences, by default none
 	 * @hidden

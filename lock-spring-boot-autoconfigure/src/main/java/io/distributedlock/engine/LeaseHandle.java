@@ -105,6 +105,11 @@ final class LeaseHandle extends ThreadBoundLease {
 	}
 
 	@Override
+	protected void expectRelease(CompletionStage<?> briefWait) {
+		this.leases.expectedReleases().add(key(), briefWait);
+	}
+
+	@Override
 	protected void forbidPassing() {
 		this.lease.forbidPassing();
 	}

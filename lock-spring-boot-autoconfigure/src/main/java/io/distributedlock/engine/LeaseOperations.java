@@ -71,6 +71,8 @@ final class LeaseOperations {
 
 	private final TokenMaker tokenMaker;
 
+	private final ExpectedReleases expectedReleases;
+
 	/**
 	 * Tells holders of a loss. It is a pool of its own, because locked code may occupy
 	 * all threads of the other one.
@@ -91,6 +93,11 @@ final class LeaseOperations {
 		this.transactionHooks = transactionHooks;
 		this.pendingWrites = pendingWrites;
 		this.backlog = new Backlog<>(services.timer(), services.clock(), LongConsumer::accept);
+		this.expectedReleases = new ExpectedReleases(services.settings());
+	}
+
+	ExpectedReleases expectedReleases() {
+		return this.expectedReleases;
 	}
 
 	/**

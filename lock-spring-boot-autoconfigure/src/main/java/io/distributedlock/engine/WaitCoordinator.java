@@ -105,6 +105,10 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 	 * @param thread the thread that waits and will own the lease, or null for none
 	 */
 	Waiter create(LockSpec spec, @Nullable Thread thread) {
+		return createAsGiven(this.leases.expectedReleases().allowFor(spec), thread);
+	}
+
+	private Waiter createAsGiven(LockSpec spec, @Nullable Thread thread) {
 		if (this.queues.isClosed()) {
 			throw new LockClosedException(spec.key());
 		}
@@ -242,7 +246,7 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 	 * {@link #withdraw} must follow.
 	 */
 	Waiter request(LockSpec spec, @Nullable Thread thread) {
-		Waiter waiter = create(spec.withWaitTime(Duration.ZERO), thread);
+		Waiter waiter = createAsGiven(spec.withWaitTime(Duration.ZERO), thread);
 		waiter.makeTentative();
 		queueUp(waiter);
 		return waiter;

@@ -2,7 +2,6 @@ package io.distributedlock.interceptor.call;
 
 import java.lang.reflect.Method;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -18,7 +17,6 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
-import io.distributedlock.LockThreads;
 import io.distributedlock.LockedSection;
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.PrintableLog;
@@ -66,8 +64,6 @@ public final class LockInterceptor implements MethodInterceptor {
 
 	private final Marks marks;
 
-	private final CancelledCalls cancelled;
-
 	private final boolean logContext;
 
 	private final LateResults lateResults = new LateResults();
@@ -97,9 +93,8 @@ public final class LockInterceptor implements MethodInterceptor {
 		this.lockOperations = lockOperations;
 		this.steps = new Steps(lockOperations);
 		this.failures = new FailureDispatcher(failureHandler, failureListeners);
-		this.cancelled = new CancelledCalls(lockOperations::obtain);
 		this.publishers = LockedResult.REACTOR_PRESENT
-				? new PublisherExecution(lockOperations, this.failures, scopes, jobs, marks, this.cancelled) : null;
+				? new PublisherExecution(lockOperations, this.failures, scopes, jobs, marks) : null;
 		this.marks = marks;
 		this.jobs = jobs;
 		this.logContext = logContext;
@@ -130,10 +125,6 @@ public final class LockInterceptor implements MethodInterceptor {
 		if (!method.endsOnReturn() && method.result().kind() == LockedResult.Kind.PUBLISHER) {
 			Assert.state(this.publishers != null, "Publishers need Reactor");
 			return this.publishers.run(invocation, call);
-		}
-		CompletableFuture<?> briefWait = this.cancelled.waitOf(call, Map.of());
-		if (briefWait != null && !LockThreads.mustNotBlock()) {
-			briefWait.join();
 		}
 		if (method.isOnce()) {
 			return run(invocation, call, new BlockingSteps(this.lockOperations, new OnceCall(this.marks, call.marks()),

@@ -53,8 +53,6 @@ final class PublisherExecution {
 
 	private final Marks marks;
 
-	private final CancelledCalls cancelled;
-
 	/**
 	 * Not one of Reactor's schedulers, whose few threads inherit thread-locals.
 	 */
@@ -69,17 +67,14 @@ final class PublisherExecution {
 	 * transactions
 	 * @param jobs records the runs of jobs, or null if the context has no such bean
 	 * @param marks the marks of {@code onceFor}
-	 * @param cancelled the cancelled calls that are about to release their locks
 	 */
 	PublisherExecution(SingletonSupplier<LockOperations> lockOperations, FailureDispatcher failures,
-			SubscriptionScope.@Nullable Finder scopes, @Nullable JobRegistry jobs, Marks marks,
-			CancelledCalls cancelled) {
+			SubscriptionScope.@Nullable Finder scopes, @Nullable JobRegistry jobs, Marks marks) {
 		this.lockOperations = lockOperations;
 		this.failures = failures;
 		this.scopes = scopes;
 		this.jobs = jobs;
 		this.marks = marks;
-		this.cancelled = cancelled;
 	}
 
 	Object run(MethodInvocation invocation, LockedCall call) {
@@ -109,15 +104,10 @@ final class PublisherExecution {
 
 	private Publisher<Object> locked(MethodInvocation invocation, LockedCall call, @Nullable CallSteps steps,
 			ContextView context) {
-		Publisher<Object> locked;
 		if (steps != null) {
-			locked = withSteps(invocation, call, steps, context);
+			return withSteps(invocation, call, steps, context);
 		}
-		else {
-			locked = call.method().result().many() ? many(invocation, call, context) : one(invocation, call, context);
-		}
-		CompletableFuture<?> briefWait = this.cancelled.waitOf(call, SubscriptionLocks.holdsIn(context));
-		return (briefWait != null) ? step(() -> briefWait).thenMany(locked) : locked;
+		return call.method().result().many() ? many(invocation, call, context) : one(invocation, call, context);
 	}
 
 	private Flux<Object> withSteps(MethodInvocation invocation, LockedCall call, CallSteps steps, ContextView context) {
@@ -305,7 +295,7 @@ final class PublisherExecution {
 	 * the locks have been delivered, because the body may work on the delivering thread
 	 * until then.
 	 */
-	private final class Cancellation {
+	private static final class Cancellation {
 
 		private final CompletableFuture<SubscriptionLocks> locks = new CompletableFuture<>();
 
@@ -316,9 +306,7 @@ final class PublisherExecution {
 		}
 
 		Mono<?> cancel(SubscriptionLocks held) {
-			CompletionStage<?> released = this.end.apply(held);
-			held.passOnBriefWait(PublisherExecution.this.cancelled, released);
-			return Mono.fromCompletionStage(released);
+			return Mono.fromCompletionStage(held.cancel(this.end));
 		}
 
 		void delivered(SubscriptionLocks delivered) {

@@ -25,6 +25,7 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.internal.BriefWait;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockedCoroutines;
 import org.jspecify.annotations.Nullable;
@@ -119,13 +120,9 @@ final class SubscriptionLocks {
 	static Mono<SubscriptionLocks> acquire(LockOperations operations, Scheduler threads, LockedCall call,
 			ContextView context, @Nullable SubscriptionScope scope, boolean keep,
 			SubscriptionScope.@Nullable InnerScopes innerScopes, Consumer<SubscriptionLocks> delivered) {
-		Map<String, ReactiveHold> outer = holdsIn(context);
+		Map<String, ReactiveHold> outer = context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
 		return Mono.create((sink) -> new SubscriptionLocks(operations, threads, call, outer, scope, keep, innerScopes)
 			.acquire(sink, delivered));
-	}
-
-	static Map<String, ReactiveHold> holdsIn(ContextView context) {
-		return context.hasKey(CONTEXT_KEY) ? context.get(CONTEXT_KEY) : Map.of();
 	}
 
 	private void acquire(MonoSink<SubscriptionLocks> sink, Consumer<SubscriptionLocks> delivered) {
@@ -492,12 +489,19 @@ final class SubscriptionLocks {
 	}
 
 	/**
-	 * Let the next call wait for a release that cancelled coroutines may postpone.
+	 * End a cancelled call. If coroutines may postpone its release, the next call waits
+	 * briefly for that.
+	 * @param end begins the release
 	 */
-	void passOnBriefWait(CancelledCalls cancelled, CompletionStage<?> released) {
-		if (this.coroutines != null) {
-			cancelled.add(this.call, this.outer, released);
+	CompletionStage<?> cancel(Function<SubscriptionLocks, CompletionStage<?>> end) {
+		List<ReactiveHold> holds = heldNow();
+		CompletionStage<?> released = end.apply(this);
+		LockedResult result = this.call.method().result();
+		if (result.isSuspending() || result.isFlow()) {
+			CompletionStage<?> briefWait = BriefWait.of(released);
+			holds.forEach((hold) -> ThreadBoundLease.expectRelease(hold.root().lease(), briefWait));
 		}
+		return released;
 	}
 
 	/**

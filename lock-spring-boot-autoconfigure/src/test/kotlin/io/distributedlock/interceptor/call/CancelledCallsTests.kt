@@ -1,12 +1,16 @@
 package io.distributedlock.interceptor.call
 
 import io.distributedlock.DistributedLock
-import io.distributedlock.LockNotAcquiredException
+import io.distributedlock.LockSpec
 import io.distributedlock.OnContention
 import io.distributedlock.ScheduledLock
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration
+import io.distributedlock.engine.LockSettings
+import io.distributedlock.engine.LockTemplate
+import io.distributedlock.engine.StoppableClock
 import io.distributedlock.internal.LockTimer
-import io.distributedlock.test.TestLocksAutoConfiguration
+import io.distributedlock.kotlin.executeAndAwait
+import io.distributedlock.memory.MemoryLockStore
 import io.distributedlock.testsupport.Patience.await
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
@@ -16,10 +20,8 @@ import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.coroutineScope
-import kotlinx.coroutines.future.await
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.runBlocking
-import kotlinx.coroutines.selects.select
 import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.AfterEach
@@ -28,19 +30,24 @@ import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.Timeout
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.EnumSource
+import org.springframework.boot.test.util.TestPropertyValues
 import org.springframework.context.annotation.AnnotationConfigApplicationContext
+import java.time.Duration
 import java.util.concurrent.CompletableFuture
-import kotlin.concurrent.thread
+import java.util.function.Supplier
 
 /** Tests that a call which does not wait for its lock is not refused on account of its cancelled predecessor. */
 @Timeout(30)
 class CancelledCallsTests {
+	private val locks = StoppableClock.suspendedTemplate(MemoryLockStore(), LockSettings.defaults())
+
 	private val context =
-		AnnotationConfigApplicationContext(
-			Index::class.java,
-			TestLocksAutoConfiguration::class.java,
-			DistributedLockAutoConfiguration::class.java,
-		)
+		AnnotationConfigApplicationContext().apply {
+			TestPropertyValues.of("distributed-lock.store=memory").applyTo(this)
+			registerBean(LockTemplate::class.java, Supplier { locks })
+			register(Index::class.java, DistributedLockAutoConfiguration::class.java)
+			refresh()
+		}
 
 	private val index = context.getBean(Index::class.java)
 
@@ -68,44 +75,25 @@ class CancelledCallsTests {
 	fun nextCallRunsInsideAnOuterCallWithTheSameLock() = runBlocking { index.build { assertRestarts(Form.NO_WAIT) } }
 
 	@Test
-	fun blockingCallRunsAfterTheCancelledOne() =
+	fun blockRunsAfterTheCancelledCall() =
 		runBlocking<Unit> {
 			cancelInside(Form.NO_WAIT)
-			val outcome = CompletableFuture<Boolean>()
-			val caller = thread { outcome.complete(runCatching { index.read() }.isSuccess) }
-			await().until { caller.state == Thread.State.WAITING || outcome.isDone }
+			val next = begin { locks.executeAndAwait(LockSpec.of("index", 1).withWaitTime(Duration.ZERO)) { } }
 			cleanUp.complete(Unit)
-			assertThat(outcome.await()).isTrue()
+			assertThat(next.await()).isNull()
 		}
 
 	@Test
-	fun nextCallIsRefusedIfTheCancelledWorkOutlastsTheBriefWait() =
+	fun callsStopWaitingIfTheCancelledWorkOutlastsTheBriefWait() =
 		runBlocking<Unit> {
 			cancelInside(Form.NO_WAIT)
 			timePasses.complete(Unit)
-			assertThat(runCatching { index.build { } }.exceptionOrNull()).isInstanceOf(LockNotAcquiredException::class.java)
+			// Only a call that is still waiting can be cancelled
+			await().atMost(Duration.ofSeconds(20)).until {
+				!locks.tryAcquireAsync(LockSpec.of("index", 1).withWaitTime(Duration.ZERO)).cancel(true)
+			}
+			assertThat(locks.inspect(LockSpec.of("index", 1)).held()).isTrue()
 			cleanUp.complete(Unit)
-		}
-
-	@Test
-	fun secondOfTwoNextCallsIsStillRefused() =
-		runBlocking {
-			cancelInside(Form.NO_WAIT)
-			val holding = CompletableDeferred<Unit>()
-			val calls =
-				List(2) {
-					begin {
-						index.build {
-							holding.complete(Unit)
-							awaitCancellation()
-						}
-					}
-				}
-			cleanUp.complete(Unit)
-			assertThat(select<Throwable?> { calls.forEach { call -> call.onAwait { it } } })
-				.isInstanceOf(LockNotAcquiredException::class.java)
-			holding.await()
-			calls.forEach { it.cancelAndJoin() }
 		}
 
 	@Test
@@ -182,8 +170,5 @@ class CancelledCallsTests {
 
 		@ScheduledLock(name = "compaction", key = "1")
 		open suspend fun compact(work: suspend () -> Unit) = work()
-
-		@DistributedLock(name = "index", key = "1", waitTime = "0")
-		open fun read() = Unit
 	}
 }
