@@ -13,8 +13,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
-import reactor.core.scheduler.Scheduler;
-import reactor.core.scheduler.Schedulers;
 
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -68,15 +66,7 @@ class InheritedThreadLocalsTests {
 
 	@Test
 	void monoWithOnceForInheritsNoTenant() {
-		// A subscription leaves a thread that must not block, which here has the tenant
-		Scheduler eventLoop = Schedulers.newSingle("event-loop");
-		try {
-			assertNoTenant(this.context.getBean(Orders.class).payOnce().subscribeOn(eventLoop).toFuture(),
-					this.application);
-		}
-		finally {
-			eventLoop.dispose();
-		}
+		assertNoTenant(this.context.getBean(Orders.class).payOnce().toFuture(), this.application);
 	}
 
 	@Test

@@ -28,6 +28,7 @@ import reactor.core.publisher.SignalType;
 import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
+import reactor.test.scheduler.VirtualTimeScheduler;
 import reactor.util.context.ContextView;
 
 import org.springframework.aop.ProxyMethodInvocation;
@@ -42,6 +43,9 @@ import org.springframework.util.function.SingletonSupplier;
  * Reactor is present.
  */
 final class PublisherExecution {
+
+	private static final boolean REACTOR_TEST_PRESENT = ClassUtils
+		.isPresent("reactor.test.scheduler.VirtualTimeScheduler", PublisherExecution.class.getClassLoader());
 
 	private final SingletonSupplier<LockOperations> lockOperations;
 
@@ -133,9 +137,8 @@ final class PublisherExecution {
 			return after(() -> steps.claim(locks.leases()),
 					(call.endsWhenLost() ? untilLost(body, locks) : body).contextWrite(locks::addTo),
 					(refusal) -> release(locks).thenMany(Flux.defer(() -> refuse.apply(refusal))));
-		}, (locks) -> Mono.fromCompletionStage(end(locks, steps, () -> steps.finish(null))),
-				(locks, failure) -> beforeFailure(
-						Mono.fromCompletionStage(end(locks, steps, () -> steps.finish(failure))), locks),
+		}, (locks) -> step(() -> end(locks, steps, () -> steps.finish(null))),
+				(locks, failure) -> beforeFailure(step(() -> end(locks, steps, () -> steps.finish(failure))), locks),
 				cancellation::cancel)
 			.doFinally(cancellation::ended);
 		return after(steps::prepare, locked, refuse);
@@ -156,10 +159,9 @@ final class PublisherExecution {
 	 * Store the outcome of a call, and release its locks. A mark depends on the commit,
 	 * whereas a job records its end at once.
 	 */
-	private CompletionStage<?> end(SubscriptionLocks locks, CallSteps steps, Supplier<CompletableFuture<?>> finish) {
+	private CompletionStage<?> end(SubscriptionLocks locks, CallSteps steps, Supplier<CompletionStage<?>> finish) {
 		Supplier<CompletionStage<?>> store = () -> step(finish).onErrorComplete().toFuture();
-		return (steps instanceof OnceCall) ? locks.releaseAfter(store)
-				: locks.releaseBetween(store, () -> step(steps::released).toFuture());
+		return (steps instanceof OnceCall) ? locks.releaseAfter(store) : locks.releaseBetween(store, steps::released);
 	}
 
 	/**
@@ -170,7 +172,7 @@ final class PublisherExecution {
 		return locks.isInterrupted() ? Mono.fromCompletionStage(BriefWait.of(end.toFuture())) : end;
 	}
 
-	private Flux<Object> after(Supplier<CompletableFuture<?>> step, Publisher<Object> next,
+	private Flux<Object> after(Supplier<CompletionStage<?>> step, Publisher<Object> next,
 			Function<LockException, Publisher<Object>> refused) {
 		return step(step).thenReturn(next)
 			.onErrorResume(LockException.class, (reason) -> Mono.just(refused.apply(reason)))
@@ -178,15 +180,19 @@ final class PublisherExecution {
 	}
 
 	/**
-	 * Take a step, and continue on another thread, because it may end on a thread of the
-	 * store, which must not run code of the application. A step that is already complete
-	 * keeps a thread that may block, so that a test in virtual time stays on its thread.
+	 * Take a step, and continue on another thread. The step may end on a thread of the
+	 * store, which must not run code of the application.
+	 * <p>
+	 * In virtual time, a complete step keeps its thread, or the test would advance its
+	 * clock before the body has begun. Otherwise it does not, because a body that blocks
+	 * would hold up its subscriber.
 	 */
-	private Mono<?> step(Supplier<CompletableFuture<?>> step) {
+	private Mono<?> step(Supplier<CompletionStage<?>> step) {
 		return Mono.defer(() -> {
 			CompletableFuture<?> end = Futures.attempt(() -> step.get());
 			Mono<?> ended = Mono.fromFuture(end, true);
-			return (end.isDone() && !LockThreads.mustNotBlock()) ? ended : ended.publishOn(this.threads);
+			return (end.isDone() && REACTOR_TEST_PRESENT && VirtualTime.isOn() && !LockThreads.mustNotBlock()) ? ended
+					: ended.publishOn(this.threads);
 		});
 	}
 
@@ -286,6 +292,17 @@ final class PublisherExecution {
 		Sinks.One<LockLostException> lost = Sinks.one();
 		locks.onLost(lost::tryEmitValue);
 		return lost;
+	}
+
+	/**
+	 * Loaded only if Reactor's test support is present.
+	 */
+	private static final class VirtualTime {
+
+		static boolean isOn() {
+			return VirtualTimeScheduler.isFactoryEnabled();
+		}
+
 	}
 
 	/**

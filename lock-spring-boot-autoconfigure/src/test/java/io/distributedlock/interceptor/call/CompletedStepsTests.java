@@ -21,6 +21,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.StepVerifier;
+import reactor.test.scheduler.VirtualTimeScheduler;
 
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 
@@ -39,6 +40,7 @@ class CompletedStepsTests {
 
 	@AfterEach
 	void stop() {
+		VirtualTimeScheduler.reset();
 		this.context.close();
 	}
 
@@ -56,14 +58,24 @@ class CompletedStepsTests {
 
 	@ParameterizedTest
 	@EnumSource
-	void bodyLeavesAThreadThatMustNotBlock(Form form) {
-		Flux<Object> work = Flux.defer(() -> Flux.just(Schedulers.isInNonBlockingThread()));
-		assertThat(call(form, work).subscribeOn(Schedulers.parallel()).blockLast()).isEqualTo(false);
+	void bodyLeavesItsSubscriberInRealTime(Form form) {
+		Flux<Object> work = Flux.defer(() -> Flux.just(Thread.currentThread()));
+		assertThat(call(form, work).blockLast()).isNotSameAs(Thread.currentThread());
+	}
+
+	@ParameterizedTest
+	@EnumSource
+	void callerDoesNotContinueOnTheEventLoopOfTheBody(Form form) {
+		Flux<Object> work = Flux.error(new IllegalStateException()).subscribeOn(Schedulers.parallel());
+		Flux<Object> nonBlocking = call(form, work)
+			.onErrorResume((ex) -> Mono.just(Schedulers.isInNonBlockingThread()));
+		assertThat(nonBlocking.repeat(99).collectList().block()).hasSize(100).containsOnly(false);
 	}
 
 	@ParameterizedTest
 	@EnumSource
 	void earlyCancellationStopsTheSource(Form form) {
+		VirtualTimeScheduler.getOrSet();
 		AtomicInteger taken = new AtomicInteger();
 		call(form, Flux.range(0, 100).map((each) -> taken.incrementAndGet())).next().block();
 		assertThat(taken).hasValue(1);
@@ -73,12 +85,15 @@ class CompletedStepsTests {
 	@ParameterizedTest
 	@EnumSource
 	void cancellationAfterAFatalErrorReleasesTheLock(Form form) {
+		VirtualTimeScheduler.getOrSet();
 		CompletableFuture<Boolean> entered = new CompletableFuture<>();
 		Flux<Object> work = Flux.just(1).map((each) -> {
 			entered.complete(true);
 			throw new NoClassDefFoundError("Tax");
 		});
-		Disposable subscription = call(form, work).subscribeOn(Schedulers.boundedElastic()).subscribe();
+		Disposable subscription = call(form, work)
+			.subscribeOn(Schedulers.fromExecutor((task) -> new Thread(task).start()))
+			.subscribe();
 		entered.join();
 		subscription.dispose();
 		awaitFree(form);
