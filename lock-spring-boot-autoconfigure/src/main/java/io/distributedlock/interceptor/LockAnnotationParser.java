@@ -275,7 +275,7 @@ final class LockAnnotationParser {
 							: "Set its key, such as \"#tenant\", if a @Scheduled method or a task of a SchedulingConfigurer calls it. ")
 							+ "With Quartz or another scheduler that fires on every instance, set minHold to a time, such as 10s. "
 							+ "For a Kubernetes CronJob, use an ordinary lock with onceFor instead, "
-							+ "as in the recipe in docs/scheduled-jobs.md.",
+							+ "as in the recipe to which docs/scheduled-jobs.md links.",
 					null);
 		}
 		return null;
