@@ -28,7 +28,7 @@ final class ReflectionRuntimeHints implements RuntimeHintsRegistrar {
 			"org.springframework.messaging.handler.annotation.MessageMapping",
 			"org.springframework.orm.jpa.EntityManagerHolder", "org.springframework.transaction.TransactionManager",
 			"org.springframework.transaction.event.TransactionalEventListener", "reactor.core.publisher.Mono",
-			"reactor.core.scheduler.Schedulers");
+			"reactor.core.scheduler.Schedulers", "reactor.test.scheduler.VirtualTimeScheduler");
 
 	/**
 	 * The types of results that do their work after the method has returned, for
