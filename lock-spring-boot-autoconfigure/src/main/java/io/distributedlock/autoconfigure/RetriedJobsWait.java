@@ -63,6 +63,9 @@ final class RetriedJobsWait implements SmartLifecycle, AopInfrastructureBean {
 	public void stop(Runnable callback) {
 		stop();
 		poll(System.nanoTime(), callback);
+		if (hasWaited()) {
+			this.jobs.retries().leaveLaterRunsToOthers();
+		}
 	}
 
 	private void poll(long start, Runnable callback) {

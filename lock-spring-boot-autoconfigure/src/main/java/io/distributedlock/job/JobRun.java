@@ -76,7 +76,7 @@ public final class JobRun implements CallSteps {
 	private volatile @Nullable Begun begun;
 
 	/**
-	 * Whether the call was skipped because another run has its due time.
+	 * Whether the call was skipped because its due time belongs to another run.
 	 */
 	private volatile boolean notDue;
 
@@ -152,7 +152,8 @@ public final class JobRun implements CallSteps {
 	 */
 	@Override
 	public CompletableFuture<?> prepare() {
-		if (this.firing.attempts().isTaken(key(), this.firing.round())) {
+		if (this.firing.attempts().isTaken(key(), this.firing.round())
+				|| this.jobs.retries().leavesToOthers(this.firing)) {
 			this.notDue = true;
 			return CompletableFuture.failedFuture(new LockNotAcquiredException(key(), Duration.ZERO, null));
 		}

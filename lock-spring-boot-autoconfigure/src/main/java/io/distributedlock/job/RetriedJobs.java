@@ -1,6 +1,7 @@
 package io.distributedlock.job;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
@@ -58,6 +59,8 @@ public final class RetriedJobs {
 
 	private volatile boolean stopped;
 
+	private volatile Instant lastDueTime = Instant.MAX;
+
 	RetriedJobs(JobRegistry jobs, Warnings warnings) {
 		this.jobs = jobs;
 		this.warnings = warnings;
@@ -97,6 +100,21 @@ public final class RetriedJobs {
 			.stream()
 			.anyMatch(
 					(holder) -> holder.lease().isHeld() && !holder.thread().equals(closingJob) && !holder.isExiting());
+	}
+
+	/**
+	 * Leave the runs of any job that fall due from now on to the other instances. Some
+	 * schedulers keep firing while the shutdown waits for a run, and the end of that wait
+	 * would cut such a run short.
+	 */
+	public void leaveLaterRunsToOthers() {
+		this.lastDueTime = Instant.now();
+	}
+
+	boolean leavesToOthers(Firing firing) {
+		Instant due = firing.dueTime();
+		return due != null && due.isAfter(this.lastDueTime) && firing.kind() != Kind.BY_HAND
+				&& !firing.attempts().hasBegun();
 	}
 
 	boolean isStopping() {

@@ -1,7 +1,10 @@
 package io.distributedlock.autoconfigure;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.memory.MemoryLockStore;
@@ -24,7 +27,11 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import org.springframework.scheduling.config.TriggerTask;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -82,6 +89,36 @@ class RetryForShutdownTests {
 		this.context.close();
 		assertThat(record("job")).contains("error=");
 		assertThat(output).containsPattern("counts as failed.*timeout-per-shutdown-phase");
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void runThatFallsDueDuringTheWaitIsLeftToOtherInstances(boolean dueBeforeShutdown) {
+		ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
+		this.context.registerBean(ScheduledExecutorService.class, () -> scheduler,
+				(bean) -> bean.setDestroyMethodName("shutdown"));
+		this.context.register(Scheduling.class, Report.class);
+		Jobs jobs = start();
+		Report report = this.context.getBean(Report.class);
+		ScheduledTaskRegistrar registrar = this.context.getBean(Scheduling.class).registrar;
+		begin(() -> jobs.run(this.work::join));
+		Instant before = Instant.now().minusSeconds(1);
+		Thread closing = new Thread(this.context::close);
+		closing.start();
+		await().atMost(PATIENCE).until(() -> closing.getState() == Thread.State.TIMED_WAITING);
+		Instant due = dueBeforeShutdown ? before : Instant.now().plusMillis(10);
+		CompletableFuture<Void> fired = new CompletableFuture<>();
+		registrar.scheduleTriggerTask(new TriggerTask(report::send, (trigger) -> {
+			if (trigger.lastCompletion() == null) {
+				return due;
+			}
+			fired.complete(null);
+			return null;
+		}));
+		fired.join();
+		endWork();
+		await().atMost(PATIENCE).until(() -> !closing.isAlive());
+		assertThat(record("report").contains("start=")).isEqualTo(dueBeforeShutdown);
 	}
 
 	@Test
@@ -191,6 +228,26 @@ class RetryForShutdownTests {
 		@ScheduledLock(name = "reactive", key = "'all'", retryFor = "6h")
 		Mono<Void> reactive(CompletableFuture<Void> work) {
 			return Mono.fromFuture(work);
+		}
+
+	}
+
+	static class Report {
+
+		@ScheduledLock(name = "report", key = "'all'")
+		void send() {
+		}
+
+	}
+
+	@EnableScheduling
+	static class Scheduling implements SchedulingConfigurer {
+
+		ScheduledTaskRegistrar registrar;
+
+		@Override
+		public void configureTasks(ScheduledTaskRegistrar registrar) {
+			this.registrar = registrar;
 		}
 
 	}
