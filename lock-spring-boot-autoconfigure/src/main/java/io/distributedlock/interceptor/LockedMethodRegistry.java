@@ -19,6 +19,7 @@ import java.util.stream.Stream;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.job.JobDefinition;
 import org.jspecify.annotations.Nullable;
@@ -145,7 +146,7 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 		if (!this.lenient) {
 			throw report(problems);
 		}
-		problems.forEach((problem) -> logger.warn(problem.getMessage()));
+		problems.forEach((problem) -> logger.warn(Futures.message(problem)));
 	}
 
 	private boolean inspect(Class<?> userClass) {
