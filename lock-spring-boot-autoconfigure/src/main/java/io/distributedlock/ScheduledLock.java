@@ -164,6 +164,10 @@ public @interface ScheduledLock {
 	 * retried until the job has run once with a cron schedule, after the store has lost
 	 * its record, or after a run that may have exceeded its {@link #maxHold()}.
 	 * <p>
+	 * <b>A job that leaves work undone must throw an exception.</b> If it returns early,
+	 * for example on a {@code ContextClosedEvent}, its run counts as a success, and is
+	 * not retried.
+	 * <p>
 	 * The pause after an attempt equals the time from the due time to the start of that
 	 * attempt. It is at least a minute or a thirtieth of {@code retryFor}, whichever is
 	 * shorter, and at most a sixth of {@code retryFor}. Each instance reads the record

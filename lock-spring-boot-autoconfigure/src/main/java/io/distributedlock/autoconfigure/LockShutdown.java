@@ -83,9 +83,11 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 
 	private void setRunning(boolean running) {
 		this.running = running;
-		this.context.getBeansOfType(JobRegistry.class, false, false)
-			.values()
-			.forEach((jobs) -> jobs.retries().setStopped(!running));
+		jobs().forEach((jobs) -> jobs.shutdown().setState(!running, this.context::isClosed));
+	}
+
+	private Collection<JobRegistry> jobs() {
+		return this.context.getBeansOfType(JobRegistry.class, false, false).values();
 	}
 
 	@Override
@@ -93,6 +95,7 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 		if (event.getApplicationContext() != this.context) {
 			return;
 		}
+		jobs().forEach((jobs) -> jobs.unfinished().beginShutdown());
 		templates().forEach((name, template) -> {
 			if (INDEPENDENT_STORES.contains(storeType(template))) {
 				template.runUntilDestroyed();
@@ -157,8 +160,9 @@ final class LockShutdown implements SmartLifecycle, ApplicationListener<ContextC
 			// The time that is left is known only when the schedulers are destroyed, so
 			// this bean is destroyed between them and the locks
 			List<LockTemplate> templates = waitingTemplates();
+			long start = System.nanoTime();
 			this.beforeLocksStop = () -> templates
-				.forEach((template) -> template.setShutdownTimeout(wait.timeForHolders()));
+				.forEach((template) -> template.setShutdownTimeout(wait.timeForHolders(System.nanoTime() - start)));
 			last.add(this.beanName);
 		});
 		String[] names = beans.getSingletonNames();

@@ -29,8 +29,6 @@ final class RetriedJobsWait implements SmartLifecycle, AopInfrastructureBean {
 
 	private volatile long timeout;
 
-	private volatile long shutdownStart;
-
 	private volatile long waited;
 
 	private volatile boolean running;
@@ -44,9 +42,8 @@ final class RetriedJobsWait implements SmartLifecycle, AopInfrastructureBean {
 	 * context.
 	 */
 	void enable(Duration shutdownTimeout) {
-		this.shutdownStart = System.nanoTime();
 		this.timeout = TimeUnit.NANOSECONDS.convert(shutdownTimeout);
-		this.hasRuns = this.jobs.retries().beginShutdown();
+		this.hasRuns = this.jobs.shutdown().begin();
 	}
 
 	@Override
@@ -64,7 +61,7 @@ final class RetriedJobsWait implements SmartLifecycle, AopInfrastructureBean {
 		stop();
 		poll(System.nanoTime(), callback);
 		if (hasWaited()) {
-			this.jobs.retries().leaveLaterRunsToOthers();
+			this.jobs.shutdown().leaveLaterRunsToOthers();
 		}
 	}
 
@@ -85,18 +82,21 @@ final class RetriedJobsWait implements SmartLifecycle, AopInfrastructureBean {
 
 	/**
 	 * Return for how long the locks may wait for their holders from now on.
+	 * @param destruction for how long Spring has been destroying the beans
 	 */
-	Duration timeForHolders() {
-		return Duration.ofNanos(timeForHolders(this.timeout, this.waited, System.nanoTime() - this.shutdownStart));
+	Duration timeForHolders(long destruction) {
+		return Duration.ofNanos(timeForHolders(this.timeout, this.waited, destruction));
 	}
 
 	/**
-	 * Operators allow for two timeouts, but {@code await-termination} can add a third. So
-	 * the wait for the jobs is taken off that for the holders, as far as the shutdown
-	 * would exceed two. A tenth remains for short calls.
+	 * Operators allow for two timeouts, but {@code await-termination} can add a third
+	 * while the beans are destroyed. So the wait for the jobs is taken off that for the
+	 * holders, as far as these three would exceed two timeouts. A tenth remains for short
+	 * calls. Other phases do not count, because an abandoned holder's work may be
+	 * repeated.
 	 */
-	static long timeForHolders(long timeout, long waited, long sinceShutdownStart) {
-		long excess = Math.max(sinceShutdownStart - timeout, 0);
+	static long timeForHolders(long timeout, long waited, long destruction) {
+		long excess = Math.max(waited + destruction - timeout, 0);
 		return Math.max(timeout - Math.min(waited, excess), timeout / 10);
 	}
 

@@ -12,6 +12,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 import io.distributedlock.internal.PrintableLog;
+import io.distributedlock.internal.ThreadStacks;
 
 /**
  * Deals with the holders that are left when the engine stops. A lock is never released
@@ -23,12 +24,6 @@ final class LastHolders {
 	private static final PrintableLog logger = PrintableLog.of(LastHolders.class);
 
 	private static final long POLL_MILLIS = 20;
-
-	private static final Set<String> EXITING = Set.of("java.lang.Shutdown.exit");
-
-	private static final Set<String> IDLE = Set.of("java.util.concurrent.ThreadPoolExecutor.getTask",
-			"java.util.concurrent.ForkJoinPool.awaitWork",
-			"io.distributedlock.internal.CompletionThreads$Worker.awaitWork");
 
 	private final QueueRegistry queues;
 
@@ -66,7 +61,7 @@ final class LastHolders {
 	}
 
 	private Optional<HeldLease> findAwaited() {
-		Predicate<HeldLease> idle = threadIsIn(IDLE).or((lease) -> lease.thread() == null);
+		Predicate<HeldLease> idle = hasThread(ThreadStacks::isIdle).or((lease) -> lease.thread() == null);
 		// Do not wait for a lease that is not renewed and that no running thread has,
 		// because it may be meant to expire
 		return inUse().filter((lease) -> lease.queueKey().renew() || !idle.test(lease)).findFirst();
@@ -105,15 +100,14 @@ final class LastHolders {
 			.filter((lease) -> !lease.isReleasedAtStop())
 			.filter((lease) -> lease.hasDetachedEntry()
 					|| (!lease.isOrphaned() && lease.thread() != Thread.currentThread()))
-			.filter(threadIsIn(EXITING).negate());
+			.filter(hasThread(ThreadStacks::isExiting).negate());
 	}
 
-	private static Predicate<HeldLease> threadIsIn(Set<String> methods) {
+	private static Predicate<HeldLease> hasThread(Predicate<Thread> condition) {
 		Map<Thread, Boolean> known = new HashMap<>();
 		return (lease) -> {
 			Thread holder = lease.thread();
-			return holder != null && known.computeIfAbsent(holder, (thread) -> Stream.of(thread.getStackTrace())
-				.anyMatch((frame) -> methods.contains(frame.getClassName() + "." + frame.getMethodName())));
+			return holder != null && known.computeIfAbsent(holder, condition::test);
 		};
 	}
 

@@ -56,7 +56,7 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 	// Applications may have set the level of this logger
 	private static final PrintableLog logger = PrintableLog.of("io.distributedlock.job.Jobs");
 
-	private static final int MAX_WARNINGS = 1000;
+	static final int MAX_WARNINGS = 1000;
 
 	private final Supplier<? extends LockOperations> operations;
 
@@ -89,6 +89,8 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 	private final HungRuns hungRuns = new HungRuns(this::nanoTime, this.warnings, this::maxHold);
 
 	private final RetriedJobs retries = new RetriedJobs(this, this.warnings);
+
+	private final JobShutdown shutdown = new JobShutdown();
 
 	private final LockWarnings definitions = new LockWarnings();
 
@@ -243,6 +245,10 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 		return this.retries;
 	}
 
+	public JobShutdown shutdown() {
+		return this.shutdown;
+	}
+
 	public HungRuns hungRuns() {
 		return this.hungRuns;
 	}
@@ -395,7 +401,7 @@ public final class JobRegistry implements AopInfrastructureBean, DisposableBean 
 		return this.tasks;
 	}
 
-	UnfinishedTasks unfinished() {
+	public UnfinishedTasks unfinished() {
 		return this.unfinished;
 	}
 

@@ -14,6 +14,7 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockException;
+import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
@@ -122,6 +123,13 @@ public final class JobRun implements CallSteps {
 		return this.spec.key();
 	}
 
+	/**
+	 * Return the name that all keys of the job share.
+	 */
+	String jobName() {
+		return isKeyed() ? this.spec.name() : key();
+	}
+
 	boolean isKeyed() {
 		return this.jobHistory != null && this.jobHistory.index() != null;
 	}
@@ -152,8 +160,7 @@ public final class JobRun implements CallSteps {
 	 */
 	@Override
 	public CompletableFuture<?> prepare() {
-		if (this.firing.attempts().isTaken(key(), this.firing.round())
-				|| this.jobs.retries().leavesToOthers(this.firing)) {
+		if (this.firing.attempts().isTaken(key(), this.firing.round()) || this.jobs.shutdown().leavesToOthers(this)) {
 			this.notDue = true;
 			return CompletableFuture.failedFuture(new LockNotAcquiredException(key(), Duration.ZERO, null));
 		}
@@ -271,7 +278,7 @@ public final class JobRun implements CallSteps {
 		if (owner == null) {
 			return CompletableFuture.failedFuture(lost());
 		}
-		this.jobs.retries().locked(this.job, lease);
+		this.jobs.shutdown().locked(this.job, lease);
 		return this.requests.read().thenCompose((snapshot) -> {
 			JobRecord record = new JobRecord(snapshot.text());
 			claimOrSkip(record, snapshot);
@@ -363,6 +370,9 @@ public final class JobRun implements CallSteps {
 		if (stopping && !leftToOthers) {
 			this.jobs.leaveOut(this);
 		}
+		if (reason instanceof LockInterruptedException && !leftToOthers && this.jobs.shutdown().isClosing()) {
+			this.jobs.unfinished().ended(this, reason);
+		}
 		return stopping ? new LockNotAcquiredException(this.spec.key(), Duration.ZERO, null) : reason;
 	}
 
@@ -393,21 +403,25 @@ public final class JobRun implements CallSteps {
 		if (run == null) {
 			return NOTHING_TO_DO;
 		}
-		Throwable thrown = this.jobs.retries().outcome(this.job, key(), exception);
+		Throwable thrown = this.jobs.shutdown().outcome(this.job, key(), exception);
 		Claim claimed = run.claim();
 		JobRecord record = claimed.record();
 		long now = now(claimed);
 		record.set(JobRecord.END, now);
+		boolean retried = false;
 		if (thrown != null) {
 			run.attempt().failure = thrown;
 			record.set(JobRecord.FAILURE, now);
 			record.set(JobRecord.ERROR, thrown.getClass().getName());
 			this.jobs.failed(claimed.lease(), thrown);
-			this.jobs.retries().failed(this, new OwedRuns(this.job, record, now));
+			retried = this.jobs.retries().announceRetry(this, new OwedRuns(this.job, record, now));
 		}
 		else {
 			record.set(JobRecord.SUCCESS, now);
 			record.remove(JobRecord.FAILURE);
+		}
+		if (!retried && this.jobs.shutdown().isClosing()) {
+			this.jobs.unfinished().ended(this, exception);
 		}
 		this.history.ended(now, thrown != null);
 		new DueTimeClaims(this.job, record, now).ended(this.firing);

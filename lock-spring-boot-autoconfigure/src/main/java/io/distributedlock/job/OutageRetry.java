@@ -93,6 +93,8 @@ final class OutageRetry {
 
 	private volatile boolean stopped;
 
+	private volatile boolean stopReported;
+
 	OutageRetry(JobRegistry jobs, PlannedTask task, Firing firing, Duration gracePeriod) {
 		this.jobs = jobs;
 		this.task = task;
@@ -123,10 +125,16 @@ final class OutageRetry {
 
 	/**
 	 * Give up without waiting for the next check, which the JVM may not live to see.
-	 * @return whether any key was left out
 	 */
-	boolean stopNow() {
-		return !stop().openRuns().isEmpty() && giveUpIfNecessary(false);
+	void stopNow() {
+		stop().giveUpIfNecessary(false);
+	}
+
+	/**
+	 * Return whether a warning has named the keys that the stop leaves out.
+	 */
+	boolean hasReportedStop() {
+		return this.stopReported;
 	}
 
 	private boolean isStopped() {
@@ -291,6 +299,7 @@ final class OutageRetry {
 						: "Job '%s' is not tried again for its due time %s, because %s.%s Check at the endpoint "
 								+ "'locks' whether another instance has run it.";
 				logger.warn(message.formatted(first.key(), first.firing().dueTime(), reason, otherKeys(runs)));
+				this.stopReported = isStopped() || this.task.isCancelled();
 				forget(runs);
 			}
 		}

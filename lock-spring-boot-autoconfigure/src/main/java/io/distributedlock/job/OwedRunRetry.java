@@ -119,15 +119,18 @@ final class OwedRunRetry {
 	/**
 	 * Log until when a failed run is retried, if an attempt can follow it.
 	 * @param runs the record with the end of that run
+	 * @return whether one can
 	 */
-	void announce(long due, OwedRuns runs) {
+	boolean announce(long due, OwedRuns runs) {
 		long end = this.job.endOfRetries(due);
 		Duration limit = this.jobs.holdLimit(this.spec);
 		if (hasTasks() && runs.isOwed(due) && runs.pauseEnd(due) < end
 				&& (limit == null || !runs.mayHaveExceeded(due, limit, runs.now()))) {
 			logger.info("Job '%s' has failed for its due time %s, and is retried until %s".formatted(this.spec.key(),
 					Instant.ofEpochMilli(due), Instant.ofEpochMilli(end)));
+			return true;
 		}
+		return false;
 	}
 
 	synchronized void close() {
@@ -164,7 +167,7 @@ final class OwedRunRetry {
 	CompletableFuture<Boolean> check(Executor executor) {
 		this.tasks.removeAll(this.tasks.stream().filter(PlannedTask::isCancelled).toList());
 		OptionalLong now = this.tasks.stream().flatMapToLong((task) -> task.now().stream()).findFirst();
-		if (now.isEmpty() || this.jobs.retries().isStopping()) {
+		if (now.isEmpty() || this.jobs.shutdown().isStopping()) {
 			return CompletableFuture.completedFuture(false);
 		}
 		this.watches.removeIf(OwedRunWatch::isOver);

@@ -1,20 +1,14 @@
 package io.distributedlock.job;
 
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
-import io.distributedlock.LockException;
-import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.ReleasingFuture;
@@ -24,10 +18,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The jobs with {@code retryFor} of an application context. It keeps an
- * {@link OwedRunRetry} for each, and connects them with the calls of those jobs and with
- * the life cycle of the application.
+ * {@link OwedRunRetry} for each, and connects them with the calls of those jobs.
  *
  * @since 0.1.0
+ * @see JobShutdown
  * @hidden
  */
 @InternalApi
@@ -37,11 +31,6 @@ public final class RetriedJobs {
 	private static final PrintableLog logger = PrintableLog.of(OwedRunRetry.class);
 
 	private final Map<String, OwedRunRetry> byKey = new ConcurrentHashMap<>();
-
-	/**
-	 * The last holder of each job's lock on this instance.
-	 */
-	private final Map<String, Holder> holders = new ConcurrentHashMap<>();
 
 	/**
 	 * A job has several definitions, because its method is read for each class through
@@ -54,12 +43,6 @@ public final class RetriedJobs {
 	private final Warnings warnings;
 
 	private volatile boolean ready;
-
-	private volatile boolean stopping;
-
-	private volatile boolean stopped;
-
-	private volatile Instant lastDueTime = Instant.MAX;
 
 	RetriedJobs(JobRegistry jobs, Warnings warnings) {
 		this.jobs = jobs;
@@ -76,49 +59,6 @@ public final class RetriedJobs {
 
 	boolean isReady() {
 		return this.ready;
-	}
-
-	/**
-	 * Note whether Spring has stopped the beans, and no longer waits for their work.
-	 * @param stopped whether it has
-	 */
-	public void setStopped(boolean stopped) {
-		this.stopping = stopped;
-		this.stopped = stopped;
-	}
-
-	/**
-	 * Plan no further attempts, because the current thread closes the application.
-	 * @return tells whether there is a run to wait for. One that has lost its lock cannot
-	 * record a success, and one that has caused the shutdown cannot end before it
-	 */
-	public BooleanSupplier beginShutdown() {
-		this.stopping = true;
-		// Outside a job, this thread may have begun an asynchronous run that goes on
-		Thread closingJob = (Firing.bound() != null) ? Thread.currentThread() : null;
-		return () -> this.holders.values()
-			.stream()
-			.anyMatch(
-					(holder) -> holder.lease().isHeld() && !holder.thread().equals(closingJob) && !holder.isExiting());
-	}
-
-	/**
-	 * Leave the runs of any job that fall due from now on to the other instances. Some
-	 * schedulers keep firing while the shutdown waits for a run, and the end of that wait
-	 * would cut such a run short.
-	 */
-	public void leaveLaterRunsToOthers() {
-		this.lastDueTime = Instant.now();
-	}
-
-	boolean leavesToOthers(Firing firing) {
-		Instant due = firing.dueTime();
-		return due != null && due.isAfter(this.lastDueTime) && firing.kind() != Kind.BY_HAND
-				&& !firing.attempts().hasBegun();
-	}
-
-	boolean isStopping() {
-		return this.stopping;
 	}
 
 	void add(JobDefinition job) {
@@ -161,16 +101,6 @@ public final class RetriedJobs {
 	}
 
 	/**
-	 * Note that a call on the current thread has got the lock of its job.
-	 */
-	void locked(JobDefinition job, LockLease lease) {
-		Holder outer = this.holders.get(lease.key());
-		if (job.hasRetryFor() && (outer == null || !outer.lease().isHeld())) {
-			this.holders.put(lease.key(), new Holder(lease, Thread.currentThread()));
-		}
-	}
-
-	/**
 	 * Note a run that has begun, and log it if it is a further attempt.
 	 */
 	void begun(String key, Firing firing) {
@@ -185,33 +115,16 @@ public final class RetriedJobs {
 	}
 
 	/**
-	 * Return the failure to record for a run, or null for a success. A run that outlasts
-	 * the beans can return normally with its work undone, because it was interrupted, or
-	 * has caught the exceptions of a closed database.
-	 */
-	@Nullable Throwable outcome(JobDefinition job, String key, @Nullable Throwable thrown) {
-		if (thrown != null || !job.hasRetryFor() || !this.stopped) {
-			return thrown;
-		}
-		String message = ("Job '%s' has ended after Spring stopped its beans, so its run counts as failed, and "
-				+ "may be retried. A shutdown waits for a run for at most "
-				+ "'spring.lifecycle.timeout-per-shutdown-phase'. See docs/operations/shutdown.md.")
-			.formatted(LockException.printable(key));
-		logger.warn(message);
-		return new CancellationException(message);
-	}
-
-	/**
 	 * Log the pending retry of a run that has failed.
 	 * @param runs the record with the end of that run
+	 * @return whether a retry was logged
 	 */
-	void failed(JobRun run, OwedRuns runs) {
+	boolean announceRetry(JobRun run, OwedRuns runs) {
 		Firing firing = run.firing();
 		// The further calls of a @Retryable would repeat the line
-		if (runs.job().hasRetryFor() && firing.kind() == Kind.CRON && firing.attempts().runs() == 1
-				&& obstacleAt(firing.due(), runs.job(), run.spec()) == null) {
-			of(runs.job(), run.spec()).announce(firing.due(), runs);
-		}
+		return runs.job().hasRetryFor() && firing.kind() == Kind.CRON && firing.attempts().runs() == 1
+				&& obstacleAt(firing.due(), runs.job(), run.spec()) == null
+				&& of(runs.job(), run.spec()).announce(firing.due(), runs);
 	}
 
 	/**
@@ -282,19 +195,6 @@ public final class RetriedJobs {
 
 	Iterable<OwedRunRetry> all() {
 		return this.byKey.values();
-	}
-
-	private record Holder(LockLease lease, Thread thread) {
-
-		/**
-		 * Return whether the thread is in {@code System.exit}, which never returns.
-		 */
-		boolean isExiting() {
-			return Stream.of(this.thread.getStackTrace())
-				.anyMatch((frame) -> frame.getClassName().equals("java.lang.Shutdown")
-						&& frame.getMethodName().equals("exit"));
-		}
-
 	}
 
 }

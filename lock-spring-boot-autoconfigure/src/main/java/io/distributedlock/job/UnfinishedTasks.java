@@ -2,23 +2,30 @@ package io.distributedlock.job;
 
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.scheduling.config.TaskExecutionOutcome.Status;
+
 /**
- * Warns if the application stops while an {@link OutageRetry} is open, or while a task
- * still has keys of a job to run, such as the remaining tenants of a loop. It does so on
- * the thread that closes the application context, because the JVM may end right
- * afterwards.
+ * Warns of the work that a shutdown leaves undone: an open {@link OutageRetry}, the
+ * remaining keys of a loop, or a run that fails. A scheduler on virtual threads logs no
+ * exceptions during a shutdown, so this may be the only trace. An execution gets one
+ * warning for a job. It is logged on the thread that closes the application context,
+ * because the JVM may end right afterwards.
+ *
+ * @since 0.1.0
+ * @hidden
  */
-final class UnfinishedTasks {
+@InternalApi
+public final class UnfinishedTasks {
 
 	private static final PrintableLog logger = PrintableLog.of(UnfinishedTasks.class);
 
@@ -30,9 +37,21 @@ final class UnfinishedTasks {
 
 	private static final long POLL_MILLIS = 10;
 
+	private static final String LOOP_CUT_SHORT = "The application stops before the end of the task that has called "
+			+ "job '%s' for its due time %s, so any key that the task has not reached is left out. Check at the "
+			+ "endpoint 'locks' whether another instance has run those keys.";
+
+	private static final String FAILED = "Job '%s' has failed during the shutdown, so its work for the due time %s "
+			+ "may be missing. Check its last run at the endpoint 'locks'.";
+
 	private final Map<PlannedTask, LastCall> lastCalls = new ConcurrentHashMap<>();
 
 	private final Set<OutageRetry> retries = ConcurrentHashMap.newKeySet();
+
+	/**
+	 * The first failure of each job during the shutdown, by the name of the job.
+	 */
+	private final Map<String, Failure> failures = new ConcurrentHashMap<>();
 
 	void setOpen(OutageRetry retry, boolean open) {
 		if (open) {
@@ -51,12 +70,33 @@ final class UnfinishedTasks {
 	}
 
 	/**
+	 * Forget the executions that have ended before the shutdown, which begins now.
+	 */
+	public void beginShutdown() {
+		this.lastCalls.values().removeIf((call) -> !call.code().isStarted());
+	}
+
+	/**
+	 * Note how a call has ended during the shutdown.
+	 * @param exception its exception, or null for a success
+	 */
+	void ended(JobRun run, @Nullable Throwable exception) {
+		if (exception == null) {
+			// A @Retryable has made up for the failure
+			this.failures.values().removeIf((failure) -> failure.run().key().equals(run.key()));
+		}
+		else if (run.firing().source() != null) {
+			this.failures.putIfAbsent(run.jobName(), new Failure(run, exception));
+		}
+	}
+
+	/**
 	 * Log the warnings. The locks must have stopped.
 	 */
 	void report() {
 		long start = System.nanoTime();
 		try {
-			while (this.lastCalls.values().stream().anyMatch(LastCall::isInLoop)
+			while (this.lastCalls.values().stream().anyMatch((call) -> call.isLoopWith(Status.STARTED))
 					&& System.nanoTime() - start < LONGEST_WAIT) {
 				TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
 			}
@@ -64,16 +104,27 @@ final class UnfinishedTasks {
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 		}
-		List<OutageRetry> reported = this.retries.stream().filter(OutageRetry::stopNow).toList();
+		this.retries.forEach(OutageRetry::stopNow);
 		for (LastCall call : this.lastCalls.values()) {
-			Firing firing = call.run().firing();
-			if (!reported.contains(firing.attempts().retry()) && call.isInLoop()) {
-				logger.warn(("The application stops before the end of the task that has called job '%s' for its due "
-						+ "time %s, so any key that the task has not reached is left out. Check at the endpoint "
-						+ "'locks' whether another instance has run those keys.")
-					.formatted(call.run().key(), firing.dueTime()));
+			if (call.isLoopWith(Status.STARTED) || call.isLoopWith(Status.ERROR)) {
+				Failure failure = this.failures.remove(call.run().jobName());
+				warn(LOOP_CUT_SHORT, call.run(), (failure != null) ? failure.exception() : null);
 			}
 		}
+		for (Failure failure : this.failures.values()) {
+			warn(FAILED + (failure.run().isKeyed() ? " Check its other keys, too." : ""), failure.run(),
+					failure.exception());
+		}
+	}
+
+	private static void warn(String message, JobRun run, @Nullable Throwable exception) {
+		OutageRetry retry = run.firing().attempts().retry();
+		if (retry == null || !retry.hasReportedStop()) {
+			logger.warn(message.formatted(run.key(), run.firing().dueTime()), exception);
+		}
+	}
+
+	private record Failure(JobRun run, Throwable exception) {
 	}
 
 	/**
@@ -86,10 +137,10 @@ final class UnfinishedTasks {
 	private record LastCall(JobRun run, TaskCode code, @Nullable Instant executionStart) {
 
 		/**
-		 * Return whether the execution is still in progress, and may have further keys.
+		 * Return whether the execution may have further keys, and has the given status.
 		 */
-		boolean isInLoop() {
-			return this.run.isKeyed() && this.run.firing().attempts().hasBegun() && this.code.isStarted()
+		boolean isLoopWith(Status status) {
+			return this.run.isKeyed() && this.run.firing().attempts().hasBegun() && this.code.status() == status
 					&& Objects.equals(this.code.lastStart(), this.executionStart);
 		}
 

@@ -60,8 +60,8 @@
  * intervals, and its {@code OwedRunWatch} tells when to plan an attempt or to give up. An
  * attempt is a new firing that takes the steps above, but {@code OwedRuns} decides
  * whether it may claim the due time. {@code RetriedJobs} keeps the retries of all jobs. A
- * run that ends after Spring has stopped the beans counts as failed, so it also tells the
- * shutdown whether there is a run to wait for.
+ * run that ends after Spring has stopped the beans counts as failed, so
+ * {@code JobShutdown} tells the shutdown whether there is a run to wait for.
  * <p>
  * <b>The endpoint and the gauges</b> read a {@code JobHistory} for each job, which has a
  * {@code KeyHistory} for each key. That compares the record with the schedules of this

@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.stream.Stream;
 
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.memory.MemoryLockStore;
@@ -20,12 +21,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
-import org.springframework.beans.factory.DisposableBean;
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.context.LifecycleAutoConfiguration;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
@@ -35,6 +36,8 @@ import org.springframework.scheduling.config.TriggerTask;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests for {@link RetriedJobsWait}. The jobs run on threads that Spring does not wait
@@ -58,7 +61,7 @@ class RetryForShutdownTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "blocking", "reactive", "lazy", "restarted" })
+	@ValueSource(strings = { "reactive", "lazy", "restarted" })
 	void runEndsBeforeTheBeansAreDestroyedAndCountsAsASuccess(String kind) {
 		if (kind.equals("lazy")) {
 			this.context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor());
@@ -77,23 +80,10 @@ class RetryForShutdownTests {
 		assertThat(record(kind.equals("reactive") ? "reactive" : "job")).contains("success=");
 	}
 
-	@Test
-	@ExtendWith(OutputCaptureExtension.class)
-	void runThatOutlastsTheTimeoutFailsAndTheWarningNamesTheTimeout(CapturedOutput output) {
-		this.context.registerBean(DisposableBean.class, () -> () -> {
-			endWork();
-			await().atMost(PATIENCE).until(() -> record("job").contains("end="));
-		});
-		Jobs jobs = start("spring.lifecycle.timeout-per-shutdown-phase=50ms");
-		begin(() -> jobs.run(this.work::join));
-		this.context.close();
-		assertThat(record("job")).contains("error=");
-		assertThat(output).containsPattern("counts as failed.*timeout-per-shutdown-phase");
-	}
-
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
-	void runThatFallsDueDuringTheWaitIsLeftToOtherInstances(boolean dueBeforeShutdown) {
+	@ExtendWith(OutputCaptureExtension.class)
+	void runThatFallsDueDuringTheWaitIsLeftToOtherInstances(boolean dueBeforeShutdown, CapturedOutput output) {
 		ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
 		this.context.registerBean(ScheduledExecutorService.class, () -> scheduler,
 				(bean) -> bean.setDestroyMethodName("shutdown"));
@@ -108,25 +98,22 @@ class RetryForShutdownTests {
 		await().atMost(PATIENCE).until(() -> closing.getState() == Thread.State.TIMED_WAITING);
 		Instant due = dueBeforeShutdown ? before : Instant.now().plusMillis(10);
 		CompletableFuture<Void> fired = new CompletableFuture<>();
-		registrar.scheduleTriggerTask(new TriggerTask(report::send, (trigger) -> {
-			if (trigger.lastCompletion() == null) {
-				return due;
-			}
-			fired.complete(null);
-			return null;
-		}));
+		registrar
+			.scheduleTriggerTask(new TriggerTask(() -> Stream.of("all", "other").forEach(report::send), (trigger) -> {
+				if (trigger.lastCompletion() == null) {
+					return due;
+				}
+				fired.complete(null);
+				return null;
+			}));
 		fired.join();
 		endWork();
 		await().atMost(PATIENCE).until(() -> !closing.isAlive());
 		assertThat(record("report").contains("start=")).isEqualTo(dueBeforeShutdown);
-	}
-
-	@Test
-	void jobWithoutRetryForDoesNotHoldUpTheBeans() {
-		this.context.registerBean(DisposableBean.class, () -> this::endWork);
-		Jobs jobs = start("distributed-lock.locks.job.retry-for=0");
-		begin(() -> jobs.run(this.work::join));
-		assertThat(inThread(this.context::close)).succeedsWithin(PATIENCE);
+		assertThat(output.toString().lines().filter((line) -> line.contains("Job 'report")))
+			.hasSize(dueBeforeShutdown ? 0 : 1)
+			.allSatisfy((line) -> assertThat(line).contains("Job 'report' is left",
+					"due time " + Instant.ofEpochMilli(due.toEpochMilli()), "missed if no other instance is up"));
 	}
 
 	@Test
@@ -187,9 +174,28 @@ class RetryForShutdownTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "5, 5, 30", "30, 30, 30", "30, 40, 20", "30, 60, 3", "5, 90, 25" })
-	void holdersGiveUpOnlyTheTimeThatTheJobsHaveAddedBeyondTwoTimeouts(long waited, long elapsed, long left) {
-		assertThat(RetriedJobsWait.timeForHolders(30, waited, elapsed)).isEqualTo(left);
+	@ValueSource(ints = { Integer.MAX_VALUE, 0 })
+	@Tag("full")
+	@ExtendWith(OutputCaptureExtension.class)
+	void slowPhaseBeforeOrAfterTheJobsLeavesTheHoldersTheirTime(int phase, CapturedOutput output) {
+		// It never reports its stop, so its phase takes the whole timeout
+		SmartLifecycle slow = mock();
+		given(slow.isRunning()).willReturn(true);
+		given(slow.getPhase()).willReturn(phase);
+		this.context.getBeanFactory().registerSingleton("slow", slow);
+		Jobs jobs = start("spring.lifecycle.timeout-per-shutdown-phase=2s");
+		begin(() -> jobs.run(this.work::join));
+		CompletableFuture<Void> closed = inThread(this.context::close);
+		await().atMost(PATIENCE).until(() -> output.toString().contains("Waiting up to"));
+		endWork();
+		assertThat(closed).succeedsWithin(PATIENCE);
+		assertThat(output).containsPattern("Waiting up to \\d{4} ms for the release");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "5, 0, 30", "30, 0, 30", "30, 10, 20", "30, 30, 3", "5, 85, 25" })
+	void holdersGiveUpOnlyTheTimeThatTheJobsHaveAddedBeyondTwoTimeouts(long waited, long destruction, long left) {
+		assertThat(RetriedJobsWait.timeForHolders(30, waited, destruction)).isEqualTo(left);
 	}
 
 	private Jobs start(String... properties) {
@@ -234,8 +240,8 @@ class RetryForShutdownTests {
 
 	static class Report {
 
-		@ScheduledLock(name = "report", key = "'all'")
-		void send() {
+		@ScheduledLock(name = "report", key = "#p0")
+		void send(String tenant) {
 		}
 
 	}

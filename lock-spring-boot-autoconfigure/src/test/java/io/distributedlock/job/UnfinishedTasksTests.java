@@ -17,15 +17,19 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.mockito.AdditionalAnswers;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.util.Assert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyBoolean;
@@ -85,16 +89,25 @@ class UnfinishedTasksTests {
 	}
 
 	@Test
-	@Tag("full")
-	void loopThatOutlastsTheStopIsReportedWithoutACount(CapturedOutput output) {
+	void loopWhoseOwnCodeFailsDuringTheShutdownIsReported(CapturedOutput output) {
 		start(new MemoryLockStore());
-		CompletableFuture<Void> closed = new CompletableFuture<>();
-		CompletableFuture<Void> execution = pauseAfterTwoTenants(closed::join);
-		this.context.close();
-		List<String> warnings = warnings(output);
-		closed.completeExceptionally(new IllegalStateException("The JVM ends"));
-		assertThat(warnings).singleElement().asString().contains("job 'billing::b'", "has not reached is left out");
-		assertThat(execution).failsWithin(Duration.ofMinutes(1));
+		closeDuring((billing) -> {
+			throw new IllegalStateException("The database is closed");
+		});
+		assertThat(warnings(output)).singleElement()
+			.asString()
+			.contains("job 'billing::a'", "has not reached is left out");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "b, 0", "c, 1" })
+	void failureDuringTheShutdownIsReportedUnlessItsKeySucceedsLater(String next, int warnings, CapturedOutput output) {
+		start(new MemoryLockStore());
+		closeDuring((billing) -> {
+			assertThatIllegalStateException().isThrownBy(() -> billing.charge("b", false));
+			billing.charge(next, true);
+		});
+		assertThat(warnings(output)).hasSize(warnings).allMatch((line) -> line.contains("'charge::b' has failed"));
 	}
 
 	@Test
@@ -154,6 +167,26 @@ class UnfinishedTasksTests {
 		return store;
 	}
 
+	/**
+	 * Close the context after the first tenant, and run the rest of the loop while the
+	 * beans are destroyed.
+	 */
+	private void closeDuring(Consumer<Billing> rest) {
+		CompletableFuture<Void> resumed = new CompletableFuture<>();
+		this.loop = (billing) -> {
+			billing.bill("a");
+			this.paused.complete(null);
+			resumed.join();
+			rest.accept(billing);
+		};
+		CompletableFuture<?> ended = fireUntilPaused().exceptionally((failure) -> null);
+		this.context.getDefaultListableBeanFactory().registerDisposableBean("database", () -> {
+			resumed.complete(null);
+			ended.join();
+		});
+		this.context.close();
+	}
+
 	private CompletableFuture<Void> pauseAfterTwoTenants(Runnable pause) {
 		this.loop = (billing) -> TENANTS.forEach((tenant) -> {
 			if (tenant.equals("c")) {
@@ -162,6 +195,10 @@ class UnfinishedTasksTests {
 			}
 			billing.bill(tenant);
 		});
+		return fireUntilPaused();
+	}
+
+	private CompletableFuture<Void> fireUntilPaused() {
 		CompletableFuture<Void> execution = CompletableFuture.runAsync(() -> this.scheduler.fire("billAll"),
 				(task) -> new Thread(task).start());
 		CompletableFuture.anyOf(this.paused, execution).join();
@@ -211,6 +248,11 @@ class UnfinishedTasksTests {
 		@ScheduledLock(name = "billing", key = "#p0", retryCallingTask = true)
 		void bill(String tenant) {
 			this.billed.add(tenant);
+		}
+
+		@ScheduledLock(name = "charge", key = "#p0")
+		void charge(String tenant, boolean succeeds) {
+			Assert.state(succeeds, "Declined");
 		}
 
 		@ScheduledLock(name = "reminder", key = "#p0")
