@@ -158,6 +158,10 @@ final class BootRedisConnection {
 		return withCredentials(redis, details);
 	}
 
+	/**
+	 * Return the nodes with database 0. Spring Boot applies the configured database since
+	 * 4.2, but locks that followed it would not exclude those of older instances.
+	 */
 	private static RedisConfiguration masterReplica(BootObject details, BootObject masterReplica) {
 		List<BootObject> nodes = masterReplica.parts("getNodes");
 		RedisStaticMasterReplicaConfiguration redis = new RedisStaticMasterReplicaConfiguration(

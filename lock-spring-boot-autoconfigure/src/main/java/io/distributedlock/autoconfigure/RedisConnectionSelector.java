@@ -17,6 +17,7 @@ import org.springframework.beans.factory.NoUniqueBeanDefinitionException;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.NamedBeanHolder;
 import org.springframework.data.redis.connection.RedisConfiguration;
+import org.springframework.data.redis.connection.RedisConfiguration.WithDatabaseIndex;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
@@ -35,6 +36,12 @@ final class RedisConnectionSelector {
 
 	private static final String NEW_BEAN = " If that bean is only for locks, give it '@Bean(defaultCandidate = false)', "
 			+ "or the application may keep its own data there, too.";
+
+	private static final String OTHER_DATABASE = "Locks are kept in database %1$d of the static master and replicas, but the "
+			+ "connection factory uses database %2$d. They do not exclude instances that reach database %2$d in another way, "
+			+ "such as through 'spring.data.redis.host'. On all instances, set '%3$s' to the name of a LettuceConnectionFactory "
+			+ "bean with their current Redis settings, but database %1$d.%4$s If any instances keep their locks in "
+			+ "database %2$d, stop all of those first, because a rolling deployment would let two callers in.";
 
 	private static final PrintableLog logger = PrintableLog.of(RedisConnectionSelector.class);
 
@@ -121,6 +128,9 @@ final class RedisConnectionSelector {
 
 	private RedisConnectionSettings settings(LettuceConnectionFactory factory) {
 		RedisConfiguration masterAndReplicas = this.boot.staticMasterAndReplicas(factory);
+		if (masterAndReplicas instanceof WithDatabaseIndex locks && locks.getDatabase() != factory.getDatabase()) {
+			logger.warn(OTHER_DATABASE.formatted(locks.getDatabase(), factory.getDatabase(), PROPERTY, NEW_BEAN));
+		}
 		return (masterAndReplicas != null)
 				? new RedisConnectionSettings(masterAndReplicas, factory.getClientConfiguration())
 				: RedisConnectionSettings.of(factory);
