@@ -20,6 +20,7 @@ import reactor.core.publisher.Mono;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
@@ -123,6 +124,13 @@ class LockTransactionConfiguration extends EarlyConfiguration {
 			DistributedLockProperties.Transaction properties = properties(environment());
 			return new ReactiveTransactionScopes(require(OwnTransactions.class),
 					properties.getStaleReads() == StaleReads.FAIL, properties.isCommitGuard());
+		}
+
+		@Bean
+		@Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+		UnguardedTransactionCheck distributedLockUnguardedTransactionCheck() {
+			return new UnguardedTransactionCheck((ConfigurableListableBeanFactory) beans(),
+					require(OwnTransactions.class));
 		}
 
 	}

@@ -129,6 +129,9 @@ public final class LockedBeansVerifier
 		UnfencedWriters.report(locks);
 		OnceOverloads.report(locks);
 		OnceWithoutKey.report(locks);
+		List<TargetMethod> methods = locks.stream().map(DeclaredLock::target).distinct().toList();
+		this.beanFactory.getBeanProvider(LockedMethodCheck.class, false)
+			.forEach((check) -> methods.forEach((target) -> check.check(target.method(), target.userClass())));
 		DisabledScheduling.report(this.beanFactory, locks, Stream.of(this.beanFactory.getBeanDefinitionNames())
 			.flatMap((name) -> Stream.ofNullable(typeOf(name))));
 	}

@@ -83,18 +83,26 @@ public final class OwnTransactions implements IndependentMethods, AopInfrastruct
 	 * method never begins one.
 	 */
 	@Nullable String transactionName(MethodInvocation invocation) {
-		TransactionDefinition own = definition(invocation);
 		Object target = invocation.getThis();
+		TransactionDefinition own = (target != null) ? begunBy(invocation.getMethod(), target.getClass()) : null;
 		if (own == null || target == null) {
 			return null;
 		}
-		return switch (own.getPropagationBehavior()) {
-			case TransactionDefinition.PROPAGATION_REQUIRED, TransactionDefinition.PROPAGATION_REQUIRES_NEW,
-					TransactionDefinition.PROPAGATION_NESTED ->
-				(own.getName() != null) ? own.getName()
-						: ClassUtils.getQualifiedMethodName(invocation.getMethod(), AopUtils.getTargetClass(target));
-			default -> null;
-		};
+		return (own.getName() != null) ? own.getName()
+				: ClassUtils.getQualifiedMethodName(invocation.getMethod(), AopUtils.getTargetClass(target));
+	}
+
+	/**
+	 * Return the transaction that a method begins if its caller has none.
+	 * @param method the method
+	 * @param targetClass the class of its bean
+	 * @return its definition, or null if the method never begins one
+	 */
+	public @Nullable TransactionDefinition begunBy(Method method, Class<?> targetClass) {
+		TransactionDefinition own = definition(method, targetClass);
+		return (own != null && (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRED
+				|| own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
+				|| own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_NESTED)) ? own : null;
 	}
 
 	@Nullable TransactionDefinition definition(MethodInvocation invocation) {

@@ -1,0 +1,80 @@
+package io.distributedlock.autoconfigure;
+
+import java.lang.reflect.Method;
+import java.util.stream.Stream;
+
+import io.distributedlock.interceptor.LockAdvisor;
+import io.distributedlock.interceptor.LockedMethodCheck;
+import io.distributedlock.interceptor.call.LockedMethod;
+import io.distributedlock.internal.PrintableLog;
+import io.distributedlock.transaction.OwnTransactions;
+import org.reactivestreams.Publisher;
+import reactor.core.CorePublisher;
+
+import org.springframework.aop.framework.AopInfrastructureBean;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.core.ReactiveAdapterRegistry;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.ReactiveTransactionManager;
+import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
+import org.springframework.transaction.interceptor.TransactionAttribute;
+import org.springframework.util.StringUtils;
+
+/**
+ * Warns of a locked method whose reactive transaction the lock cannot see. The lock finds
+ * transactions through a Reactor context of its own class. But Spring converts the
+ * transaction's publisher to the method's return type first: a Kotlin {@code Flow} passes
+ * on a copy of that context, and types such as RxJava's pass on none.
+ *
+ * @param beans has the transaction managers and the advisors
+ * @param transactions reads the transaction attributes of methods
+ */
+record UnguardedTransactionCheck(ConfigurableListableBeanFactory beans,
+		OwnTransactions transactions) implements LockedMethodCheck, AopInfrastructureBean {
+
+	private static final PrintableLog logger = PrintableLog.of(UnguardedTransactionCheck.class);
+
+	@Override
+	public void check(Method method, Class<?> targetClass) {
+		Class<?> type = method.getReturnType();
+		if (type != Publisher.class && !CorePublisher.class.isAssignableFrom(type)
+				&& ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null
+				&& beginsWritingTransaction(method, targetClass)) {
+			String remedy = type.getName().equals("kotlinx.coroutines.flow.Flow")
+					? "Return a Flux, as in 'flow { ... }.asFlux()', and keep @Transactional on this method."
+					: "Use Mono or Flux from the database call to the result, and convert it only in the caller.";
+			logger.warn(LockedMethod.describe(method) + " returns " + type.getName()
+					+ ", which hides its reactive transaction from the lock. Its writes can be committed after the lock "
+					+ "is lost, or after a cancellation has released it. " + remedy);
+		}
+	}
+
+	/**
+	 * Return whether a writing transaction begins inside the lock. One that begins
+	 * outside keeps the lock and checks it, like that of a caller.
+	 */
+	private boolean beginsWritingTransaction(Method method, Class<?> targetClass) {
+		try {
+			int lockOrder = this.beans.getBean(LockAdvisor.class).getOrder();
+			return this.transactions.begunBy(method, targetClass) instanceof TransactionAttribute own
+					&& !own.isReadOnly() && mayBeReactive(own)
+					&& this.beans.getBean(BeanFactoryTransactionAttributeSourceAdvisor.class).getOrder() >= lockOrder;
+		}
+		catch (RuntimeException ex) {
+			// An invalid @Transactional on a lazy bean must not fail the startup
+			logger.debug("The transaction of %s is not known".formatted(method), ex);
+			return false;
+		}
+	}
+
+	/**
+	 * Guess the kind of the transaction manager without creating one.
+	 */
+	private boolean mayBeReactive(TransactionAttribute own) {
+		return this.beans.getBeanNamesForType(ReactiveTransactionManager.class, true, false).length > 0
+				&& Stream.of(this.beans.getBeanNamesForType(PlatformTransactionManager.class, true, false))
+					.noneMatch((name) -> StringUtils.hasText(own.getQualifier()) ? name.equals(own.getQualifier())
+							: this.beans.getMergedBeanDefinition(name).isPrimary());
+	}
+
+}
