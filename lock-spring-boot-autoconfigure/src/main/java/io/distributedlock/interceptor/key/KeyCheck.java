@@ -4,6 +4,7 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Member;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.time.temporal.Temporal;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -15,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Function;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -67,7 +69,14 @@ public final class KeyCheck {
 	private static final Pattern QUOTED_VARIABLE = Pattern.compile("[#${](\\p{javaJavaIdentifierPart}+)");
 
 	private static final Pattern DIFFERENT_EACH_TIME = Pattern
-		.compile("T\\(.*\\)\\.(randomUUID|random|nanoTime|currentTimeMillis|identityHashCode)\\(.*");
+		.compile("T\\(.*\\)\\.(randomUUID|random|nanoTime|currentTimeMillis)\\(.*");
+
+	/**
+	 * Any package counts, because Guava and Spring have such methods, too.
+	 */
+	private static final Pattern HASH_OF_ARGUMENTS = Pattern.compile(".*\\.(Objects|Arrays|ObjectUtils)\\..*[hH]ash.*");
+
+	private static final List<Class<?>> STABLE_HASH = List.of(String.class, Number.class, UUID.class, Temporal.class);
 
 	private static final Pattern NAME = Pattern.compile("[\\w.-]+");
 
@@ -296,9 +305,9 @@ public final class KeyCheck {
 			// be checked as a property
 			children.removeIf(PropertyOrFieldReference.class::isInstance);
 		}
-		children.forEach((child) -> typeOf(child, scope));
+		List<ResolvableType> arguments = children.stream().map((child) -> typeOf(child, scope)).toList();
 		if (node instanceof MethodReference method) {
-			return method(method.getName(), method.isNullSafe() ? unwrap(owner) : owner);
+			return method(method.getName(), method.isNullSafe() ? unwrap(owner) : owner, arguments);
 		}
 		if (node instanceof Indexer) {
 			return Map.class.isAssignableFrom(owner.toClass()) ? owner.as(Map.class).getGeneric(1) : elementOf(owner);
@@ -329,6 +338,7 @@ public final class KeyCheck {
 		this.usedTypes.add(type);
 		Member member = this.members.find(name, type);
 		if (member instanceof Method getter) {
+			checkHashCode(owner, getter.getName(), List.of());
 			return ResolvableType.forType(getter.getGenericReturnType(), owner.as(getter.getDeclaringClass()));
 		}
 		if (member instanceof Field field) {
@@ -341,7 +351,8 @@ public final class KeyCheck {
 		return UNKNOWN;
 	}
 
-	private ResolvableType method(String name, ResolvableType owner) {
+	private ResolvableType method(String name, ResolvableType owner, List<ResolvableType> arguments) {
+		checkHashCode(owner, name, arguments);
 		if (CALL.equals(owner) || owner.resolve() == null) {
 			return UNKNOWN;
 		}
@@ -355,6 +366,31 @@ public final class KeyCheck {
 		}
 		return (methods.size() == 1) ? ResolvableType.forType(methods.get(0).getGenericReturnType(),
 				owner.as(methods.get(0).getDeclaringClass())) : UNKNOWN;
+	}
+
+	private void checkHashCode(ResolvableType owner, String method, List<ResolvableType> arguments) {
+		String call = owner.toClass().getName() + "." + method;
+		boolean ofElements = arguments.size() == 1 && !call.equals("java.util.Objects.hashCode");
+		boolean unstable = HASH_OF_ARGUMENTS.matcher(call).matches()
+				? arguments.stream().anyMatch((type) -> hashCanDiffer(type, ofElements))
+				: method.equals("hashCode") && arguments.isEmpty() && hashCanDiffer(owner, false);
+		if (unstable || method.equals("identityHashCode")) {
+			this.doubts.add("its hash code can differ for the same data, as with an enum or a class without its own "
+					+ "hashCode(). Use an id instead. See docs/annotation.md for how to change a deployed key.");
+		}
+	}
+
+	/**
+	 * Guess from a declared type whether equal data can have different hash codes. An
+	 * unknown type passes, as it is often the result of an operation on strings. A record
+	 * does not, because Java leaves its hash code unspecified.
+	 * @param ofElements whether an array is hashed by its elements
+	 */
+	private static boolean hashCanDiffer(ResolvableType type, boolean ofElements) {
+		boolean container = type.isArray() ? ofElements : Set.of(List.class, Set.class).contains(type.toClass());
+		Class<?> hashed = (container ? elementOf(type) : type).resolve();
+		return hashed != null && STABLE_HASH.stream().noneMatch((stable) -> stable.isAssignableFrom(hashed))
+				&& !ClassUtils.isPrimitiveOrWrapper(hashed);
 	}
 
 	private void checkPropertyOfCall(String name) {
