@@ -11,14 +11,17 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
+import io.distributedlock.LockStoreException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.PrintableLog;
+import io.distributedlock.internal.Warnings;
 import io.distributedlock.store.NoteStore;
 import org.jspecify.annotations.Nullable;
 
@@ -65,6 +68,8 @@ final class DeadlockDetector {
 
 	private final Duration timeout;
 
+	private final Warnings warnings;
+
 	private final AtomicBoolean active = new AtomicBoolean();
 
 	private volatile boolean arrived;
@@ -87,12 +92,16 @@ final class DeadlockDetector {
 	 * only
 	 * @param timer runs a task after some nanoseconds, always on the same thread
 	 * @param timeout how long to wait for the store
+	 * @param warnings reports unexpected exceptions
 	 */
-	DeadlockDetector(String instance, @Nullable NoteStore notes, ObjLongConsumer<Runnable> timer, Duration timeout) {
+	DeadlockDetector(String instance, @Nullable NoteStore notes, ObjLongConsumer<Runnable> timer, Duration timeout,
+			Warnings warnings) {
 		this.instance = instance;
 		this.timer = timer;
-		this.exchange = (notes != null) ? new ReportExchange(instance, notes, this::onTimer, timeout) : null;
+		this.exchange = (notes != null)
+				? new ReportExchange(instance, notes, this::onTimer, timeout, (ex) -> recover(ex, List.of())) : null;
 		this.timeout = timeout;
+		this.warnings = warnings;
 	}
 
 	/**
@@ -127,26 +136,50 @@ final class DeadlockDetector {
 		this.round++;
 		this.pause = Math.min(this.pause * 3 / 2, MAX_PAUSE);
 		this.arrived = false;
+		CompletionStage<Long> search = Futures.attempt(this::search);
+		search.exceptionally((failure) -> recover(failure, 0L)).thenAccept((owed) -> {
+			long first = Math.max(MIN_PAUSE, Math.min(owed, ReportExchange.TTL.toNanos() / 3));
+			this.timer.accept(() -> rest(first), first);
+		});
+	}
+
+	/**
+	 * Search once, and return the pause in nanoseconds that the load on the store calls
+	 * for.
+	 */
+	private CompletionStage<Long> search() {
 		List<BlockedThread> blocked = this.threads.stream().filter(BlockedThread::isBlocked).toList();
 		Set<String> wanted = blocked.stream()
 			.map(BlockedThread::wants)
 			.distinct()
 			.limit(MAX_WAITS)
 			.collect(Collectors.toSet());
-		examine(blocked, wanted).thenComposeAsync((own) -> exchange(blocked, wanted, own).thenApplyAsync((read) -> {
-			if (read.hasNewsSince(this.others)) {
-				this.pause = MIN_PAUSE;
-			}
-			this.others = read;
-			decide(own);
-			return read.pause();
-		}, this::onTimer), this::onTimer).exceptionally((failure) -> {
-			logger.debug("The search for deadlocks has failed", failure);
-			return 0L;
-		}).thenAccept((owed) -> {
-			long first = Math.max(MIN_PAUSE, Math.min(owed, ReportExchange.TTL.toNanos() / 3));
-			this.timer.accept(() -> rest(first), first);
-		});
+		return examine(blocked, wanted)
+			.thenComposeAsync((own) -> exchange(blocked, wanted, own).thenApplyAsync((read) -> {
+				if (read.hasNewsSince(this.others)) {
+					this.pause = MIN_PAUSE;
+				}
+				this.others = read;
+				decide(own);
+				return read.pause();
+			}, this::onTimer), this::onTimer);
+	}
+
+	/**
+	 * Log the failure of a step, and go on with a substitute for its result. A failure of
+	 * the store gets no warning, because the callers of locks report it.
+	 */
+	private <T> T recover(Throwable failure, T substitute) {
+		Throwable cause = Futures.unwrapAll(failure);
+		if (cause instanceof LockStoreException || cause instanceof TimeoutException) {
+			logger.debug("The search for deadlocks has failed", cause);
+		}
+		else {
+			String message = "The search for deadlocks has failed, and may miss some. Report this as a bug: " + cause;
+			// After a shutdown, the timer drops this task
+			onTimer(() -> this.warnings.warnWithTrace(logger, message, "search for deadlocks", cause));
+		}
+		return substitute;
 	}
 
 	/**
@@ -180,7 +213,7 @@ final class DeadlockDetector {
 			.limit(MAX_WAITS)
 			.map((thread) -> thread.describe(wanted).thenAccept((wait) -> own.put(wait, thread)));
 		return LockTimer.SHARED.limit(Futures.allOf(replies), this.timeout.toNanos())
-			.handle((ignored, failure) -> Map.copyOf(own));
+			.handle((ignored, failure) -> Map.copyOf((failure != null) ? recover(failure, own) : own));
 	}
 
 	/**

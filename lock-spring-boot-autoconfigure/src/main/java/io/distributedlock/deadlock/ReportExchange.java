@@ -10,12 +10,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
-import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
 
@@ -34,8 +34,6 @@ import io.distributedlock.store.NoteStore;
 final class ReportExchange {
 
 	static final Duration TTL = Duration.ofSeconds(3);
-
-	private static final PrintableLog logger = PrintableLog.of(ReportExchange.class);
 
 	/**
 	 * The prefix of the keys of reports. It cannot collide with the key of a lock,
@@ -59,11 +57,15 @@ final class ReportExchange {
 
 	private final Duration timeout;
 
-	ReportExchange(String instance, NoteStore notes, Executor timer, Duration timeout) {
+	private final Function<Throwable, List<Note>> onFailure;
+
+	ReportExchange(String instance, NoteStore notes, Executor timer, Duration timeout,
+			Function<Throwable, List<Note>> onFailure) {
 		this.instance = instance;
 		this.notes = notes;
 		this.timer = timer;
 		this.timeout = timeout;
+		this.onFailure = onFailure;
 	}
 
 	/**
@@ -179,10 +181,7 @@ final class ReportExchange {
 	private CompletableFuture<List<Note>> call(Supplier<CompletionStage<List<Note>>> command) {
 		return LockTimer.SHARED
 			.limit(CompletableFuture.completedFuture(command).thenCompose(Supplier::get), this.timeout.toNanos())
-			.exceptionally((failure) -> {
-				logger.debug("Reports of waits were not exchanged", failure);
-				return List.of();
-			});
+			.exceptionally(this.onFailure);
 	}
 
 	private record Written(Report report, long at) {

@@ -9,10 +9,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
@@ -142,18 +144,26 @@ final class OwedRunRetry {
 
 	private synchronized void checkLater() {
 		if (!this.closed) {
-			this.nextCheck = LockTimer.SHARED.schedule(this::checkInBackground,
+			this.nextCheck = LockTimer.SHARED.schedule(() -> checkAndPlanNext(OutageRetry.CHECKS),
 					TimeUnit.MILLISECONDS.toNanos(this.job.retryFor().shortestPause()));
 		}
 	}
 
 	@SuppressWarnings("FutureReturnValueIgnored")
-	private void checkInBackground() {
-		CompletableFuture.completedFuture(OutageRetry.CHECKS)
-			.thenComposeAsync(this::check, OutageRetry.CHECKS)
+	void checkAndPlanNext(Executor executor) {
+		CompletableFuture.completedFuture(executor)
+			.thenComposeAsync(this::check, executor)
 			.whenComplete((done, failure) -> {
-				if (failure != null) {
-					logger.debug("A job cannot be tried again now, for example because its scheduler stops", failure);
+				Throwable cause = (failure != null) ? Futures.unwrap(failure) : null;
+				// If the scheduler keeps rejecting, the end of the retries is reported
+				if (cause instanceof RejectedExecutionException
+						|| (cause != null && this.jobs.retries().isStopping())) {
+					logger.debug("A job cannot be tried again now, for example because its scheduler stops", cause);
+				}
+				else if (cause != null) {
+					String message = "Job '%s' cannot be retried because of %s. Check its scheduler, or report a bug."
+						.formatted(this.spec.key(), cause);
+					this.warnings.warnWithTrace(logger, message, "retry check " + this.spec.key(), cause);
 				}
 				checkLater();
 			});

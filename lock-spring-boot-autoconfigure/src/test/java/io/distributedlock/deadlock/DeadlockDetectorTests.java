@@ -11,19 +11,30 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockDeadlockException;
+import io.distributedlock.LockStoreException;
+import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.Warnings;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.Note;
 import io.distributedlock.store.NoteStore;
+import io.distributedlock.testsupport.OwnLog;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.Mockito.mock;
 
 /**
  * Runs the rounds by hand, so that "no victim" does not depend on time.
@@ -163,6 +174,54 @@ class DeadlockDetectorTests {
 		assertThat(this.here.tasks).isEmpty();
 	}
 
+	@Test
+	void exceptionAtTheStartOfARoundIsReportedOnceAndTheSearchGoesOn() {
+		BlockedThread broken = mock(BlockedThread.class);
+		given(broken.isBlocked()).willThrow(new IllegalStateException("planned"));
+		this.here.detector.add(broken);
+		assertThat(warningsOfSomeRounds()).singleElement().asString().contains("search for deadlocks", "planned");
+		this.here.detector.remove(broken);
+		this.here.block(1, hold("a", true), "b", 1);
+		this.here.block(2, hold("b", true), "a", 1);
+		run(this.here);
+		assertThat(this.victims).containsExactly("here1");
+	}
+
+	@ParameterizedTest
+	@MethodSource("failures")
+	void failureToDescribeAWaitIsReportedOnlyIfItIsUnexpected(Throwable failure, int warnings) {
+		BlockedThread broken = mock(BlockedThread.class);
+		given(broken.isBlocked()).willReturn(true);
+		given(broken.wants()).willReturn("a");
+		given(broken.holdsAny(any())).willReturn(true);
+		given(broken.describe(any())).willReturn(CompletableFuture.failedStage(failure));
+		this.here.detector.add(broken);
+		assertThat(warningsOfSomeRounds()).hasSize(warnings);
+	}
+
+	@ParameterizedTest
+	@MethodSource("failures")
+	void failureToReadReportsIsReportedOnlyIfItIsUnexpected(Throwable failure, int warnings) {
+		this.here.readFailure = failure;
+		this.here.block(1, hold("a", true), "b", 1);
+		this.here.block(2, hold("b", true), "a", 1);
+		assertThat(warningsOfSomeRounds()).hasSize(warnings);
+		assertThat(this.victims).containsExactly("here1");
+	}
+
+	static Stream<Arguments> failures() {
+		return Stream.of(Arguments.of(new IllegalStateException(), 1), Arguments.of(new TimeoutException(), 0),
+				Arguments.of(new LockStoreUnavailableException("down", null), 0),
+				Arguments.of(new LockStoreException("refused", null), 0));
+	}
+
+	private List<String> warningsOfSomeRounds() {
+		try (OwnLog log = new OwnLog()) {
+			run(this.here);
+			return log.warnings();
+		}
+	}
+
 	private static List<Wait.Hold> holds(String prefix, int count) {
 		return IntStream.range(0, count).mapToObj((i) -> hold(prefix + i, true)).toList();
 	}
@@ -192,10 +251,12 @@ class DeadlockDetectorTests {
 
 		private final DeadlockDetector detector;
 
+		private @Nullable Throwable readFailure;
+
 		Instance(String name) {
 			this.name = name;
 			this.detector = new DeadlockDetector(name, this, (task, delay) -> this.tasks.add(task),
-					Duration.ofMinutes(1));
+					Duration.ofMinutes(1), new Warnings());
 		}
 
 		BlockedThread block(int number, Wait.Hold hold, String key, int permits) {
@@ -229,6 +290,9 @@ class DeadlockDetectorTests {
 
 		@Override
 		public CompletionStage<List<Note>> read(String key) {
+			if (this.readFailure != null) {
+				return CompletableFuture.failedStage(this.readFailure);
+			}
 			return DeadlockDetectorTests.this.notes.read(key)
 				.whenComplete((read, failure) -> read.forEach((note) -> this.heardOf.add(note.author())));
 		}

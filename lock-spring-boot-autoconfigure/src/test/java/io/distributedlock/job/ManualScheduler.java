@@ -13,6 +13,8 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
+import org.jspecify.annotations.Nullable;
+
 import org.springframework.scheduling.Trigger;
 import org.springframework.scheduling.concurrent.ConcurrentTaskScheduler;
 import org.springframework.scheduling.support.SimpleTriggerContext;
@@ -23,6 +25,8 @@ import org.springframework.scheduling.support.SimpleTriggerContext;
 final class ManualScheduler extends ConcurrentTaskScheduler {
 
 	final List<Entry> entries = new CopyOnWriteArrayList<>();
+
+	volatile @Nullable RuntimeException failure;
 
 	ManualScheduler(InstantSource clock) {
 		super((ScheduledExecutorService) null);
@@ -39,6 +43,9 @@ final class ManualScheduler extends ConcurrentTaskScheduler {
 
 	@Override
 	public ScheduledFuture<?> schedule(Runnable task, Trigger trigger) {
+		if (this.failure != null) {
+			throw this.failure;
+		}
 		Entry entry = new Entry(task, trigger);
 		this.entries.add(entry);
 		return entry;
