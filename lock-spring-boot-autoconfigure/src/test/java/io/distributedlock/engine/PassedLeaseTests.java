@@ -56,6 +56,18 @@ class PassedLeaseTests {
 	}
 
 	@Test
+	void leaseGoesBackToTheStoreAHundredMillisecondsAfterItsGrant() {
+		LockLease first = grantAfter(0, SPEC);
+		CompletableFuture<LockLease> third = this.world.template.acquireAsync(SPEC);
+		this.world.pass(Duration.ofMillis(99));
+		LockLease second = passOn(first);
+		this.world.pass(Duration.ofMillis(1));
+		second.release();
+		assertThat(this.store.releases).hasValue(1);
+		assertThat(this.world.awaitResult(third).isHeld()).isTrue();
+	}
+
+	@Test
 	void leaseThatTheStoreMayHaveExtendedGoesBackToTheStore() {
 		LockLease first = grantAfter(0, SPEC);
 		this.store.renew = Fate.LOSE_REPLY;
