@@ -40,7 +40,7 @@ final class Connection implements LockStore {
 
 	@Override
 	public CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
-		return send("acquire", request, () -> this.store.acquire(request, enqueue));
+		return send("acquire", request, () -> this.simulation.server.acquire(request, enqueue));
 	}
 
 	@Override

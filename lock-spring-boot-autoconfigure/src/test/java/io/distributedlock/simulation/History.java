@@ -51,19 +51,29 @@ final class History {
 		return this.events.size();
 	}
 
-	String last(int count) {
-		return this.events.stream()
-			.skip(Math.max(this.events.size() - count, 0))
-			.map(Event::toString)
-			.collect(Collectors.joining("\n"));
+	/**
+	 * Return the last events, after the earlier ones of the calls that a message names.
+	 */
+	String excerpt(String message, int last) {
+		int cut = Math.max(size() - last, 0);
+		List<Event> earlier = this.events.stream().limit(cut).filter((event) -> event.hasCallNamedIn(message)).toList();
+		return (earlier.isEmpty() ? "" : lines(earlier) + "\n...\n") + lines(this.events.subList(cut, size()));
+	}
+
+	private static String lines(List<Event> events) {
+		return events.stream().map(Event::toString).collect(Collectors.joining("\n"));
 	}
 
 	@Override
 	public String toString() {
-		return last(size());
+		return lines(this.events);
 	}
 
 	private record Event(long time, List<Object> words) {
+
+		boolean hasCallNamedIn(String message) {
+			return this.words.stream().anyMatch((word) -> word instanceof Call && message.contains(word.toString()));
+		}
 
 		@Override
 		public String toString() {

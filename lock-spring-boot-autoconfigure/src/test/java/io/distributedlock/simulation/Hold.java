@@ -81,7 +81,7 @@ final class Hold {
 	}
 
 	@Nullable Removal removal() {
-		return this.simulation.server.removalOf(this.owner);
+		return this.simulation.server.removalOf(this.owner, this.lease.fencingToken());
 	}
 
 	boolean isInStore() {

@@ -4,14 +4,20 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 import io.distributedlock.engine.SimulatedTime;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.memory.TimedMemoryLocks;
+import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.FormerKeyOwnerIds;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
@@ -28,6 +34,19 @@ final class Server {
 	private final SimulatedTime time;
 
 	private final Map<String, Removal> removals = new HashMap<>();
+
+	/**
+	 * The first fencing token of the latest grant, by owner ID and key.
+	 */
+	private final Map<String, Map<String, Long>> latestGrants = new HashMap<>();
+
+	/**
+	 * The grants on which a lease relies, by its first fencing token. A lease with former
+	 * keys has the tokens of one of them, but needs the grants of its other keys, too.
+	 */
+	private final NavigableMap<Long, Set<Long>> grantsOfLeases = new TreeMap<>();
+
+	private final Set<Long> removedGrants = new HashSet<>();
 
 	/**
 	 * What the checks have read since the last command. They read far more often than the
@@ -73,6 +92,22 @@ final class Server {
 		return owners;
 	}
 
+	CompletionStage<AcquireReply> acquire(LeaseRequest request, boolean enqueue) {
+		return this.store.acquire(request, enqueue).thenApply((reply) -> {
+			if (reply instanceof AcquireReply.Granted granted) {
+				Map<String, Long> latest = latestGrantsTo(request.owner());
+				latest.put(request.key(), granted.fencingToken());
+				this.grantsOfLeases.computeIfAbsent(granted.fencingToken(), (token) -> new HashSet<>())
+					.addAll(latest.values());
+			}
+			return reply;
+		});
+	}
+
+	private Map<String, Long> latestGrantsTo(String owner) {
+		return this.latestGrants.computeIfAbsent(FormerKeyOwnerIds.ownerOf(owner), (id) -> new HashMap<>());
+	}
+
 	CompletionStage<LockState> forceRelease(String key) {
 		recordRemoval(key, Fault.FORCED_RELEASE);
 		return this.store.forceRelease(key);
@@ -93,6 +128,8 @@ final class Server {
 	private void recordRemoval(String key, Fault cause) {
 		for (String holder : read(key).holders()) {
 			this.removals.put(FormerKeyOwnerIds.ownerOf(holder), new Removal(cause, this.time.nanoTime()));
+			// A waiter for which the lock is only reserved has no token yet
+			Optional.ofNullable(latestGrantsTo(holder).get(key)).ifPresent(this.removedGrants::add);
 		}
 	}
 
@@ -101,6 +138,20 @@ final class Server {
 	 */
 	@Nullable Removal removalOf(String owner) {
 		return this.removals.get(FormerKeyOwnerIds.ownerOf(owner));
+	}
+
+	/**
+	 * Return the same, but only if a fault has removed the grant of this fencing token.
+	 * Time cannot tell an owner's grants apart, because the reply to a removed one can
+	 * arrive after the next grant.
+	 */
+	@Nullable Removal removalOf(String owner, long fencingToken) {
+		Removal removal = removalOf(owner);
+		if (removal == null) {
+			return null;
+		}
+		Set<Long> grants = this.grantsOfLeases.floorEntry(fencingToken).getValue();
+		return Collections.disjoint(grants, this.removedGrants) ? null : removal;
 	}
 
 	/**

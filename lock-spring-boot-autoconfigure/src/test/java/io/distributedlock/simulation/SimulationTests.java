@@ -1,11 +1,14 @@
 package io.distributedlock.simulation;
 
+import java.time.Duration;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.Set;
 
 import io.distributedlock.LockMode;
 import io.distributedlock.ReleaseOutcome;
+import io.distributedlock.store.AcquireReply.Granted;
+import io.distributedlock.store.LeaseRequest;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,7 +35,7 @@ class SimulationTests {
 
 	private static final String FAILURE = """
 			Seed %d: %s
-			The run has %s. Its last events:
+			The run has %s. The events of the named calls, and the last events:
 			%s
 			To replay it and see all events:
 			mvn -pl lock-spring-boot-autoconfigure verify -Dtest=SimulationTests -Dsimulation.seed=%d -Dsimulation.runs=1""";
@@ -70,6 +73,30 @@ class SimulationTests {
 		}
 	}
 
+	@Test
+	void excerptHasTheEarlierEventsOfTheNamedCall() {
+		Simulation simulation = new Simulation(0);
+		Call named = new Call(simulation, simulation.instances.get(0), 11);
+		simulation.history.add(named, "begins");
+		simulation.history.add(new Call(simulation, named.instance, 1), "begins");
+		simulation.history.add("the end");
+		assertThat(simulation.history.excerpt(named + " hangs", 1))
+			.containsSubsequence("call 11 of A begins", "the end")
+			.doesNotContain("call 1 of A");
+	}
+
+	@Test
+	void faultExemptsOnlyTheGrantThatItHasRemoved() {
+		Server server = new Simulation(0).server;
+		LeaseRequest request = new LeaseRequest("x", "A#1", Duration.ofMinutes(1));
+		Granted removed = (Granted) server.execute(() -> server.acquire(request, false));
+		server.lose("x");
+		Granted later = (Granted) server.execute(() -> server.acquire(request, false));
+		assertThat(server.removalOf("A#1", removed.fencingToken())).isNotNull();
+		assertThat(server.removalOf("A#1", removed.fencingToken() + 1)).as("a lease that was passed on").isNotNull();
+		assertThat(server.removalOf("A#1", later.fencingToken())).isNull();
+	}
+
 	private History run(long seed) {
 		Simulation simulation = new Simulation(seed);
 		try {
@@ -78,7 +105,7 @@ class SimulationTests {
 			return simulation.history;
 		}
 		catch (AssertionError | RuntimeException ex) {
-			String events = (RUNS == 1) ? simulation.history.toString() : simulation.history.last(40);
+			String events = (RUNS == 1) ? simulation.history.toString() : simulation.history.excerpt(ex.toString(), 40);
 			throw new AssertionError(FAILURE.formatted(seed, ex.getMessage(), simulation.scenario, events, seed), ex);
 		}
 	}
