@@ -95,6 +95,7 @@
 		<chaos.seed>1</chaos.seed>
 		<!-- The plain build runs its integration tests with the unit tests, in processes that have loaded Spring already -->
 		<failsafe.skip>true</failsafe.skip>
+		<failsafe.timeout>${surefire.timeout}</failsafe.timeout>
 		<jacoco.line.floor>0.00</jacoco.line.floor>
 		<javac.lint>-Xlint:all,-classfile,-processing,-serial,-try</javac.lint>
 		<!-- Tests provoke thousands of warnings, which would hide a failure on the console -->
@@ -104,6 +105,8 @@
 		<spring-boot.aot.skip>true</spring-boot.aot.skip>
 		<spring-boot.run.skip>true</spring-boot.run.skip>
 		<surefire.excluded-tests>**/upgrade/*</surefire.excluded-tests>
+		<!-- Seconds after which a test process counts as hung, and is ended. Longer profiles raise the limit, or lift it with 0 -->
+		<surefire.timeout>1800</surefire.timeout>
 		<test.excluded-groups>faults | (full &amp; !representative) | models | soak | timed</test.excluded-groups>
 		<!-- Test processes at a time. Tests wait for much of their time, so two cores are enough for three -->
 		<test.forks>3</test.forks>
@@ -504,6 +507,7 @@
 				<mdep.skip>true</mdep.skip>
 				<skipITs>true</skipITs>
 				<spring-boot.repackage.skip>true</spring-boot.repackage.skip>
+				<surefire.timeout>10800</surefire.timeout>
 				<test.excluded-groups />
 			</properties>
 		</profile>
@@ -514,6 +518,7 @@
 				<chaos.seed>0</chaos.seed>
 				<failsafe.skip>false</failsafe.skip>
 				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<surefire.timeout>0</surefire.timeout>
 				<test.excluded-groups>faults | models | soak</test.excluded-groups>
 				<failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
 				<it.test>FaultCampaignIntegrationTests</it.test>
@@ -527,6 +532,7 @@
 			<properties>
 				<failsafe.skip>false</failsafe.skip>
 				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<surefire.timeout>10800</surefire.timeout>
 				<test.excluded-groups>models | soak</test.excluded-groups>
 				<spring-boot.aot.skip>false</spring-boot.aot.skip>
 				<test.forks>1</test.forks>
@@ -543,6 +549,7 @@
 			<properties>
 				<failsafe.skip>false</failsafe.skip>
 				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<surefire.timeout>10800</surefire.timeout>
 				<test.excluded-groups>faults | models | soak | timed</test.excluded-groups>
 				<spring-boot.aot.skip>false</spring-boot.aot.skip>
 			</properties>
@@ -636,6 +643,7 @@
 			<properties>
 				<failsafe.skip>false</failsafe.skip>
 				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<surefire.timeout>0</surefire.timeout>
 				<test.excluded-groups>faults | soak</test.excluded-groups>
 				<spring-boot.aot.skip>false</spring-boot.aot.skip>
 			</properties>
@@ -778,6 +786,7 @@
 			<properties>
 				<failsafe.skip>false</failsafe.skip>
 				<surefire.excluded-tests>**/*IntegrationTests.java</surefire.excluded-tests>
+				<surefire.timeout>0</surefire.timeout>
 				<test.excluded-groups>faults | models</test.excluded-groups>
 				<failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
 				<it.test>SoakIntegrationTests</it.test>

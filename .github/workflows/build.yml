@@ -29,7 +29,7 @@ jobs:
     name: ${{ matrix.step }} (JDK ${{ matrix.java }})
     needs: steps
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 70
     strategy:
       fail-fast: false
       matrix:
@@ -56,3 +56,13 @@ jobs:
         if: matrix.step == 'full'
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run ${{ matrix.step }}
+        # Less than the job's limit, so that there is time to keep the reports
+        timeout-minutes: 60
+      - name: Keep the test reports
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: reports-${{ matrix.step }}-${{ matrix.java }}-${{ github.run_attempt }}
+          path: |
+            **/target/*-reports
+            **/target/chaos

@@ -16,7 +16,7 @@ jobs:
   long-tests:
     name: Long tests
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 130
     steps:
       - uses: actions/checkout@v5
         with:
@@ -29,6 +29,16 @@ jobs:
       - name: Provide micromamba, which installs Redis 8, Valkey 9 and RabbitMQ
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run nightly
+        # Less than the job's limit, so that there is time to keep the reports
+        timeout-minutes: 120
+      - name: Keep the test reports
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: reports-nightly-${{ github.run_attempt }}
+          path: |
+            **/target/*-reports
+            **/target/chaos
 
   faults:
     name: ${{ matrix.tests }} (seed ${{ inputs.seed || github.run_id }})
@@ -48,7 +58,7 @@ jobs:
       - name: Inject random faults
         run: >
           mvn -B -ntp verify -Pchaos,-checks -pl lock-spring-boot-autoconfigure -Dchaos.seed="$SEED"
-          -Dit.test=${{ matrix.tests }} -Dtest.excluded-groups=soak -Dfailsafe.failIfNoSpecifiedTests=true
+          -Dit.test=${{ matrix.tests }} -Dtest.excluded-groups=soak -Dfailsafe.failIfNoSpecifiedTests=true -Dsurefire.timeout=3000
         env:
           # Each run has a new id, and keeps it when it is repeated
           SEED: ${{ inputs.seed || github.run_id }}

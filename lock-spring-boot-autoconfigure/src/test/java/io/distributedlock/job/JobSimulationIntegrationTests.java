@@ -38,7 +38,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Three instances with skewed clocks, late schedulers, long runs and crashes, in
  * simulated time. The triggers, the steps of a run, the engine and the store are the real
- * ones.
+ * ones. The system property {@code jobs.seed} chooses another seed than 1.
  */
 @Tag("full")
 @Tag("boot-neutral")
