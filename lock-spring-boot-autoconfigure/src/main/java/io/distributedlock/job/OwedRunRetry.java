@@ -157,7 +157,7 @@ final class OwedRunRetry {
 				Throwable cause = (failure != null) ? Futures.unwrap(failure) : null;
 				// If the scheduler keeps rejecting, the end of the retries is reported
 				if (cause instanceof RejectedExecutionException
-						|| (cause != null && this.jobs.retries().isStopping())) {
+						|| (cause != null && this.jobs.shutdown().isStopping())) {
 					logger.debug("A job cannot be tried again now, for example because its scheduler stops", cause);
 				}
 				else if (cause != null) {
