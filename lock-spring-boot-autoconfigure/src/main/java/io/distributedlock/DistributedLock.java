@@ -19,7 +19,7 @@ import org.springframework.aot.hint.annotation.Reflective;
  * <pre class="code">
  * &#064;DistributedLock(name = "order", key = "#orderId")
  * &#064;Transactional
- * public Receipt pay(String orderId) { ... }
+ * public void confirm(String orderId) { ... } // changes only the database
  * </pre>
  * <p>
  * <b>Call the method from another bean.</b> As with {@code @Transactional},
@@ -306,10 +306,11 @@ public @interface DistributedLock {
 	 * {@link LockLostException}, even after a pause or a failover that its holder has not
 	 * noticed. This needs JDBC or JPA on PostgreSQL, MySQL, MariaDB or H2, and the table
 	 * {@code distributed_lock_fence}. No update is lost if each writer is fenced and
-	 * reads its data under the lock, also when it is retried.
+	 * reads its data only under the lock and from the primary, also when it is retried.
 	 * <p>
 	 * The method must be {@code @Transactional}, or run at least one transaction, and its
-	 * caller must not be in one. Otherwise the call fails with an
+	 * caller must not be in one, unless the method has {@code REQUIRES_NEW} and there is
+	 * only one transaction manager. Otherwise the call fails with an
 	 * {@link IllegalStateException}. The lock must be exclusive, must not
 	 * {@link OnStoreFailure#PROCEED_UNLOCKED proceed unlocked}, and must stay with its
 	 * thread, so the method must return neither a future nor a publisher. The writers of

@@ -170,6 +170,10 @@ public interface LockOperations {
 	 * @param specs the locks and their settings, at least one
 	 * @return the future leases, to be released by the caller. It fails with the
 	 * exceptions of {@link #acquireAll(Collection)}
+	 * @throws IllegalArgumentException if {@code specs} is empty
+	 * @throws InvalidLockKeyException if there are more than {@link LockLeases#MAX_SIZE}
+	 * locks, or too many for the heap
+	 * @throws IllegalStateException if a lock is {@link LockSpec#isFenced() fenced}
 	 */
 	default CompletableFuture<LockLeases> acquireAllAsync(Collection<LockSpec> specs) {
 		return LockLeases.acquireAsync(this, specs, System::nanoTime);
