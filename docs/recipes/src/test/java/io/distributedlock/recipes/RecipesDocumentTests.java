@@ -23,6 +23,8 @@ class RecipesDocumentTests {
 
 	private static final Pattern YAML = Pattern.compile("```yaml\n(.*?)```", Pattern.DOTALL);
 
+	private static final Pattern ANNOTATION = Pattern.compile("`(@\\w+Lock\\(.*?)`");
+
 	private static final Pattern SPACE = Pattern.compile("\\s+");
 
 	@Test
@@ -34,11 +36,26 @@ class RecipesDocumentTests {
 
 	@ParameterizedTest
 	@CsvSource({ "annotation.md, The fencing token", "redis.md, A Redis or user only for locks", "once.md, A throttle",
-			"annotation.md, Several locks", "lock-operations.md, Leases", "transactions.md, Versions" })
+			"annotation.md, Several locks", "lock-operations.md, Leases" })
 	void codeOfASectionIsCompiled(String page, String heading) throws IOException {
 		String section = Files.readString(RecipesDocument.DOCS.resolve(page)).split("# " + heading + "\n", 2)[1];
 		List<String> sources = sources(".java");
 		assertThat(CODE.matcher(section.split("\n#", 2)[0]).results().map((code) -> code.group(1))).isNotEmpty()
+			.allSatisfy((code) -> assertThat(sources).anyMatch((source) -> source.contains(withoutSpace(code))));
+	}
+
+	@Test
+	void loopOverTenantsIsCompiled() throws IOException {
+		String code = CODE.matcher(RecipesDocument.read("tenant-jobs.md")).results().findFirst().orElseThrow().group(1);
+		assertThat(sources(".java")).anyMatch((source) -> Stream.of(code.split("…"))
+			.allMatch((part) -> source.contains(withoutSpace(part).replaceFirst("^}", ""))));
+	}
+
+	@Test
+	void annotationsForTheTasksAreCompiled() throws IOException {
+		List<String> sources = sources(".java");
+		assertThat(ANNOTATION.matcher(RecipesDocument.read("concepts.md")).results().map((code) -> code.group(1)))
+			.hasSizeGreaterThan(5)
 			.allSatisfy((code) -> assertThat(sources).anyMatch((source) -> source.contains(withoutSpace(code))));
 	}
 

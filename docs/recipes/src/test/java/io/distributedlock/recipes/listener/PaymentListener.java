@@ -17,7 +17,7 @@ class PaymentListener {
 	@DistributedLock(name = "message", key = "#event.id", onceFor = "1h", onContention = OnContention.FALLBACK,
 			fallback = "dropDuplicate")
 	void onPayment(PaymentEvent event) {
-		this.ledger.book(event);
+		this.ledger.book(event); // must be idempotent
 	}
 
 	void dropDuplicate(PaymentEvent event, LockNotAcquiredException reason) {

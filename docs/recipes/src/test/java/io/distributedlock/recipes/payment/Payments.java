@@ -14,7 +14,7 @@ class Payments {
 		this.accounts = accounts;
 	}
 
-	@DistributedLock(name = "account", key = "{#from, #to}")
+	@DistributedLock(name = "account", key = "{#from, #to}", fenced = true)
 	@Transactional
 	void transfer(long from, long to, long cents) {
 		this.accounts.add(from, -cents);

@@ -44,8 +44,9 @@ class ReadmeIntegrationTests {
 		redis.start();
 		try (ConfigurableApplicationContext context = SpringApplication.run(Application.class,
 				"--spring.config.location=" + settings.toUri(), "--server.address=127.0.0.1", "--server.port=0",
-				"--spring.data.redis.port=" + port, "--distributed-lock.response-timeout=10s")) {
-			String answer = context.getBean(Orders.class).pay("42").answerOfTheEndpoint();
+				"--spring.data.redis.port=" + port, "--distributed-lock.response-timeout=10s",
+				"--management.endpoints.web.exposure.include=locks")) {
+			String answer = context.getBean(Orders.class).confirm("42");
 			assertThat(answer).contains("\"held\":[{\"key\":\"order::42\"");
 		}
 		finally {
@@ -77,20 +78,17 @@ class ReadmeIntegrationTests {
 
 		@DistributedLock(name = "order", key = "#orderId", ttl = "90s")
 		@Transactional
-		Receipt pay(String orderId) {
+		String confirm(String orderId) {
 			URI endpoint = URI.create(
 					"http://127.0.0.1:%s/actuator/locks".formatted(this.environment.getProperty("local.server.port")));
 			try (InputStream answer = endpoint.toURL().openStream()) {
-				return new Receipt(new String(answer.readAllBytes(), StandardCharsets.UTF_8));
+				return new String(answer.readAllBytes(), StandardCharsets.UTF_8);
 			}
 			catch (IOException ex) {
 				throw new IllegalStateException(ex);
 			}
 		}
 
-	}
-
-	record Receipt(String answerOfTheEndpoint) {
 	}
 
 }

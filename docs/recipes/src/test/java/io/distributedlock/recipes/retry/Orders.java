@@ -6,7 +6,6 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
 
 import org.springframework.resilience.annotation.Retryable;
-import org.springframework.transaction.annotation.Transactional;
 
 /**
  * The example of a lock among other annotations.
@@ -25,7 +24,6 @@ class Orders {
 	@Retryable(includes = { LockNotAcquiredException.class, LockStoreUnavailableException.class },
 			excludes = DuplicateCallException.class) // each attempt takes the lock anew
 	@DistributedLock(name = "order", key = "#id")
-	@Transactional // commits before the lock is released
 	void pay(long id) {
 		String idempotencyKey = "order-" + id;
 		this.receipts.save(id, this.provider.charge(id, idempotencyKey));

@@ -7,7 +7,6 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockFailure;
 import io.distributedlock.LockFailureListener;
-import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
@@ -84,12 +83,13 @@ class OrdersTests {
 	}
 
 	@Test
-	void lockThatIsLostDuringTheChargeCausesNoSecondCharge() {
+	void lockThatIsLostDuringTheChargeCausesNeitherARollbackNorASecondCharge() {
 		given(this.provider.charge(7, "order-7")).willAnswer((call) -> {
 			this.locks.lose("order::7");
 			return "first";
 		}).willReturn("second");
-		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.orders.pay(7));
+		this.orders.pay(7);
+		then(this.receipts).should().save(7, "first");
 		then(this.provider).should().charge(7, "order-7");
 	}
 

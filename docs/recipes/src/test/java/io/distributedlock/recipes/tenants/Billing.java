@@ -14,7 +14,7 @@ class Billing {
 
 	@DistributedLock(name = "billing", key = "#tenant + ':' + #day", onceFor = "2d")
 	void bill(String tenant, LocalDate day) {
-		this.invoices.create(tenant, day);
+		this.invoices.create(tenant, day); // must be idempotent
 	}
 
 	interface Invoices {

@@ -30,7 +30,11 @@ class NightlyBilling {
 	@Scheduled(cron = "0 0 5 * * *", zone = "UTC")
 	@ScheduledLock(name = "nightly-billing", retryFor = "6h")
 	void billAll() {
-		LocalDate day = LocalDate.ofInstant(DueTime.current().orElseGet(Instant::now), ZoneOffset.UTC);
+		Instant due = DueTime.current().orElseThrow(); // for a manual run, call billDay
+		billDay(LocalDate.ofInstant(due, ZoneOffset.UTC));
+	}
+
+	void billDay(LocalDate day) {
 		List<String> failed = new ArrayList<>();
 		for (String tenant : this.tenants.all()) {
 			try {

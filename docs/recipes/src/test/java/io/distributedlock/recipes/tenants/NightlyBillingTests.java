@@ -3,6 +3,7 @@ package io.distributedlock.recipes.tenants;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.util.List;
+import java.util.NoSuchElementException;
 import java.util.Optional;
 
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
@@ -24,6 +25,7 @@ import org.springframework.test.context.TestPropertySource;
 import org.springframework.test.context.bean.override.mockito.MockitoBean;
 import org.springframework.test.context.junit.jupiter.SpringJUnitConfig;
 
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
@@ -93,6 +95,22 @@ class NightlyBillingTests {
 		attempt(DAY);
 		attempt(DAY.plusDays(1));
 		this.tenants.all().forEach((tenant) -> then(this.invoices).should().create(tenant, DAY.plusDays(1)));
+	}
+
+	@Test
+	void repairOnALaterDayBillsOnlyWhatIsMissing() {
+		try (Simulation killed = this.locks.holdElsewhere("billing::b:2026-12-01")) {
+			assertThatIllegalStateException().isThrownBy(() -> attempt(DAY));
+		}
+		this.job.billDay(DAY);
+		this.tenants.all().forEach((tenant) -> then(this.invoices).should().create(tenant, DAY));
+		then(this.invoices).shouldHaveNoMoreInteractions();
+	}
+
+	@Test
+	void manualInvocationOfTheJobDoesNotGuessTheDay() {
+		assertThatExceptionOfType(NoSuchElementException.class).isThrownBy(this.job::billAll);
+		then(this.invoices).shouldHaveNoInteractions();
 	}
 
 	private void attempt(LocalDate day) {

@@ -16,7 +16,7 @@ class Payments implements Consumer<PaymentEvent> {
 	@Override
 	@DistributedLock(name = "message", key = "#event.id", onceFor = "1h")
 	public void accept(PaymentEvent event) {
-		this.ledger.book(event);
+		this.ledger.book(event); // must be idempotent
 	}
 
 }

@@ -24,6 +24,7 @@ class ServletApplication {
 			.anyRequest().authenticated()); // your existing rules
 		// @formatter:on
 		if (csrfExemption) {
+			// only if operators never log in with a browser
 			http.csrf((csrf) -> csrf.ignoringRequestMatchers(EndpointRequest.to("locks")));
 		}
 		return http.httpBasic(Customizer.withDefaults()).build();
