@@ -20,8 +20,9 @@ import org.springframework.core.annotation.AliasFor;
  *
  * It is a {@link DistributedLock @DistributedLock} that does not wait, and skips the
  * method if the job is running or its due time is claimed. A record in the store has the
- * claimed due times and the outcome of the last run. A call by hand runs whenever the job
- * is idle. For anything else, use {@code @DistributedLock}.
+ * claimed due times and the outcome of the last run. A manual invocation is skipped
+ * during a run, during {@link #minHold()}, and for a while after a run of a job without a
+ * record. For anything else, use {@code @DistributedLock}.
  * <p>
  * A method may have several schedules. If two cron expressions give the same time, the
  * job runs once. A changed schedule applies as soon as an instance starts with it. A

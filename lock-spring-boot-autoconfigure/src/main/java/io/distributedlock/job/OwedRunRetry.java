@@ -253,7 +253,7 @@ final class OwedRunRetry {
 	private void warnOfEnd(long due, String reason) {
 		this.warnings.warn(logger,
 				("The retries of job '%s' for its due time %s end without a known success, because %s.%s Check its "
-						+ "last run at the endpoint 'locks', and invoke it manually if its work is missing.")
+						+ "last run at the endpoint 'locks', and repeat any missing work for that due time.")
 					.formatted(this.spec.key(), Instant.ofEpochMilli(due), reason, this.jobs.retries().isReady() ? ""
 							: " This instance retries no due time from before its startup until its runners have finished."),
 				"retries end " + this.spec.key());

@@ -87,7 +87,8 @@ final class LateWrites {
 			logger.warn(("Lock %s has joined a transaction that has already completed, as in a "
 					+ "@TransactionalEventListener. JPA drops its writes, and JDBC commits them only after the release, "
 					+ "so updates are lost, even if onceFor records a success. Give the locked code a transaction with "
-					+ "REQUIRES_NEW, or mark its transaction as readOnly if it writes nothing. This is reported once.")
+					+ "REQUIRES_NEW, or mark its transaction as readOnly if it writes nothing. Also make a listener that "
+					+ "writes @Async, or it can exhaust the connection pool: see docs/listeners.md. This is reported once.")
 				.formatted(acquisition.describe()));
 		}
 	}

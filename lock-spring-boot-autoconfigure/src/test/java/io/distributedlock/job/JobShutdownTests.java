@@ -40,7 +40,6 @@ import static org.assertj.core.api.Assertions.assertThat;
  * What a shutdown does to a running job, on each kind of scheduler.
  */
 @Tag("full")
-@Tag("internals")
 @Timeout(120)
 class JobShutdownTests {
 

@@ -27,6 +27,7 @@ public class LeaderConfiguration {
 
 	@Bean
 	LockRegistryLeaderInitiator leader(LockOperations locks) {
+		// Short for the demonstration. In production, leave out withTtl
 		LockSpec lock = LockSpec.of("leader").withTtl(Duration.ofSeconds(5));
 		return new LockRegistryLeaderInitiator(new DistributedLockRegistry(locks, lock),
 				new DefaultCandidate("sample-app", "shop"));
