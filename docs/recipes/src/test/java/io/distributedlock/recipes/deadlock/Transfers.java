@@ -16,6 +16,7 @@ class Transfers {
 		this.ledger = ledger;
 	}
 
+	// needs @EnableResilientMethods; change only the database
 	@Retryable(includes = LockDeadlockException.class, maxRetries = 20, delay = 50, jitter = 50, multiplier = 2,
 			maxDelay = 1000)
 	@DistributedLock(name = "account", key = "#from")

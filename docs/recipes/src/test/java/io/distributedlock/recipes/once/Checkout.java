@@ -1,9 +1,9 @@
 package io.distributedlock.recipes.once;
 
 import java.time.Duration;
+import java.util.Optional;
 
 import io.distributedlock.DistributedLock;
-import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
@@ -30,17 +30,21 @@ class Checkout {
 	@DistributedLock(name = "order", key = "#orderId", onceFor = "10s", onContention = OnContention.FALLBACK,
 			fallback = "alreadyPaid")
 	String pay(long orderId) {
-		String idempotencyKey = "order-" + orderId;
-		String receipt = this.provider.charge(orderId, idempotencyKey);
-		this.database.sql("update orders set receipt = ? where id = ?").params(receipt, orderId).update();
-		return receipt;
+		return storedReceipt(orderId).orElseGet(() -> {
+			String idempotencyKey = "order-" + orderId;
+			// must throw if the card is declined
+			String receipt = this.provider.charge(orderId, idempotencyKey);
+			this.database.sql("update orders set receipt = ? where id = ?").params(receipt, orderId).update();
+			return receipt;
+		});
 	}
 
 	String alreadyPaid(long orderId, LockNotAcquiredException reason) {
-		if (!(reason instanceof DuplicateCallException)) {
-			throw reason;
-		}
-		return this.database.sql("select receipt from orders where id = ?").param(orderId).query(String.class).single();
+		return storedReceipt(orderId).orElseThrow(() -> reason);
+	}
+
+	Optional<String> storedReceipt(long id) {
+		return this.database.sql("select receipt from orders where id = ?").param(id).query(String.class).optional();
 	}
 
 	void sendCode(String phone) {

@@ -8,6 +8,7 @@ import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.recipes.once.Checkout.Provider;
 import io.distributedlock.test.AutoConfigureTestLocks;
 import io.distributedlock.test.TestLocks;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -50,6 +51,18 @@ class CheckoutTests {
 
 	@MockitoBean
 	private Provider provider;
+
+	@BeforeEach
+	void forgetReceipt() {
+		this.database.sql("update orders set receipt = null").update();
+	}
+
+	@Test
+	void orderThatWasPaidLongAgoIsNotChargedAgain() {
+		this.database.sql("update orders set receipt = 'last week'").update();
+		assertThat(this.checkout.pay(7)).isEqualTo("last week");
+		then(this.provider).shouldHaveNoInteractions();
+	}
 
 	@Test
 	void declinedCardCanBeRetriedAndADoubleClickGetsTheFirstReceipt() {

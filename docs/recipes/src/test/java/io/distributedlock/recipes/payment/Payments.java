@@ -14,6 +14,7 @@ class Payments {
 		this.accounts = accounts;
 	}
 
+	// needs the fence's table
 	@DistributedLock(name = "account", key = "{#from, #to}", fenced = true)
 	@Transactional
 	void transfer(long from, long to, long cents) {

@@ -18,6 +18,7 @@ class Deposits {
 		this.entities = entities;
 	}
 
+	// needs @EnableResilientMethods; change only the database
 	@Retryable(includes = LockLostException.class, delay = 50)
 	@DistributedLock(name = "wallet", key = "#id", fenced = true)
 	@Transactional

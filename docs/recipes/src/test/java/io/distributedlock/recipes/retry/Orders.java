@@ -21,6 +21,7 @@ class Orders {
 		this.receipts = receipts;
 	}
 
+	// needs @EnableResilientMethods
 	@Retryable(includes = { LockNotAcquiredException.class, LockStoreUnavailableException.class },
 			excludes = DuplicateCallException.class) // each attempt takes the lock anew
 	@DistributedLock(name = "order", key = "#id")

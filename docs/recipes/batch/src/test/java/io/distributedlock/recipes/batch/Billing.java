@@ -46,7 +46,8 @@ class Billing {
 			return;
 		}
 		if (last != null && last.isRunning()) {
-			this.operator.recover(last); // it no longer holds the lock
+			// safe only if nothing else launches this job
+			this.operator.recover(last);
 		}
 		BatchStatus status = this.operator.start(this.job, parameters).getStatus();
 		if (status != BatchStatus.COMPLETED) {

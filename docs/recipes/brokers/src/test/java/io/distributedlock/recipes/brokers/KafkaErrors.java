@@ -26,7 +26,8 @@ class KafkaErrors {
 		if (Redelivery.isNeeded(ex)) {
 			throw new IllegalStateException(ex); // the attempts begin again
 		}
-		logger.error("Dropped offset " + record.offset(), ex); // or publish a dead letter
+		// LOSES the record: for payments, publish a dead letter
+		logger.error("Dropped offset " + record.offset(), ex);
 	}
 
 }

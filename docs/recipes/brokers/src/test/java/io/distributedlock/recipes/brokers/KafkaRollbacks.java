@@ -28,7 +28,8 @@ class KafkaRollbacks {
 		if (Redelivery.isNeeded(ex)) {
 			throw new IllegalStateException(ex); // the attempts begin again
 		}
-		logger.error("Dropped offset " + record.offset(), ex); // or publish a dead letter
+		// LOSES the record: for payments, publish a dead letter
+		logger.error("Dropped offset " + record.offset(), ex);
 	}
 
 }

@@ -14,6 +14,7 @@ class Payments implements Consumer<PaymentEvent> {
 	private Ledger ledger;
 
 	@Override
+	// no onceFor with Kafka transactions
 	@DistributedLock(name = "message", key = "#event.id", onceFor = "1h")
 	public void accept(PaymentEvent event) {
 		this.ledger.book(event); // must be idempotent

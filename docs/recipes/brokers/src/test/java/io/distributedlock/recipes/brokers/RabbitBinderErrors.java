@@ -15,6 +15,7 @@ class RabbitBinderErrors {
 	Consumer<ErrorMessage> requeue() {
 		return (error) -> {
 			Throwable ex = error.getPayload();
+			// a rejected message is LOST without a dead-letter exchange
 			throw Redelivery.isNeeded(ex) ? new ImmediateRequeueAmqpException(ex)
 					: new AmqpRejectAndDontRequeueException(ex);
 		};

@@ -12,6 +12,7 @@ class RabbitErrors {
 	@Bean
 	MessageRecoverer recoverer() {
 		return (message, ex) -> {
+			// a rejected message is LOST without a dead-letter exchange
 			throw Redelivery.isNeeded(ex) ? new ImmediateRequeueAmqpException(ex)
 					: new AmqpRejectAndDontRequeueException(ex);
 		};
