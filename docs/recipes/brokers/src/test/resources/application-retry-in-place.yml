@@ -1,5 +1,6 @@
 spring.cloud.stream.bindings.pay-in-0.consumer:
   max-attempts: 1000000
+  # other failures get one attempt: keep dead letters
   default-retryable: false
   retryable-exceptions:
     io.distributedlock.LockNotAcquiredException: true

@@ -21,7 +21,7 @@ class Invoices {
 	@DistributedLock(name = "invoices", key = "#day", onceFor = "2d", waitTime = "1h",
 			onContention = OnContention.FALLBACK, fallback = "alreadyBilled")
 	void bill(LocalDate day) {
-		this.billing.run(day); // must throw unless all its work is done
+		this.billing.run(day); // must be idempotent, and throw if unfinished
 	}
 
 	void alreadyBilled(LocalDate day, LockNotAcquiredException reason) {

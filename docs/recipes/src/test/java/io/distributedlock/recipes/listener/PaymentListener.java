@@ -13,6 +13,7 @@ class PaymentListener {
 		this.ledger = ledger;
 	}
 
+	// needs retries; with Kafka transactions, also SYNCHRONIZATION_ALWAYS
 	@KafkaListener(topics = "payments")
 	@DistributedLock(name = "message", key = "#event.id", onceFor = "1h", onContention = OnContention.FALLBACK,
 			fallback = "dropDuplicate")

@@ -31,6 +31,7 @@ class Wallets {
 		this.entities.find(Wallet.class, id).debit(amount);
 	}
 
+	// keep your aspect's propagation; add the fence after the move
 	@DistributedLock(name = "wallet", key = "#id")
 	@Transactional(propagation = Propagation.REQUIRES_NEW)
 	void debit(long id, long amount) {

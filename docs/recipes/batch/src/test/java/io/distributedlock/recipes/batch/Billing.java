@@ -37,7 +37,7 @@ class Billing {
 
 	@Scheduled(cron = "0 0 5,11,17 * * *", zone = "Europe/Vienna")
 	@ScheduledLock(name = "billing")
-	void bill() throws JobExecutionException {
+	void bill() throws JobExecutionException { // each chunk must be idempotent
 		Instant due = DueTime.current().orElseGet(this.clock::instant);
 		LocalDate day = LocalDate.ofInstant(due, ZoneId.of("Europe/Vienna"));
 		JobParameters parameters = new JobParametersBuilder().addLocalDate("day", day).toJobParameters();

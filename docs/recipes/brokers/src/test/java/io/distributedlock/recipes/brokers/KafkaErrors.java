@@ -15,6 +15,7 @@ class KafkaErrors {
 
 	private static final Log logger = LogFactory.getLog(KafkaErrors.class);
 
+	// not with Kafka transactions
 	@Bean
 	DefaultErrorHandler errorHandler() {
 		DefaultErrorHandler handler = new DefaultErrorHandler(this::giveUp, new FixedBackOff(1000, 9));
