@@ -91,7 +91,7 @@ public final class JobShutdown {
 				&& !firing.attempts().hasBegun();
 		if (left && this.warnings.isFirst("left " + run.jobName())) {
 			logger.info(("Job '%s' is left to other instances from its due time %s on, because this one is shutting "
-					+ "down. The run is missed if no other instance is up.")
+					+ "down. The run is missed if no other instance is up, unless retryFor makes up for it.")
 				.formatted(run.jobName(), due));
 		}
 		return left;
@@ -141,7 +141,7 @@ public final class JobShutdown {
 			return new CancellationException(message);
 		}
 		if (isClosing() && this.warnings.isFirst("returned " + key)) {
-			logger.info("Job '" + key + "' has returned during the shutdown, so its run counts as a success. "
+			logger.info("Job '" + key + "' has returned during the shutdown, which does not count as a failure. "
 					+ "A job that leaves work undone must throw an exception in order to be retried.");
 		}
 		return null;

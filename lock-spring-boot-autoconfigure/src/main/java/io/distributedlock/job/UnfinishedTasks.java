@@ -39,7 +39,7 @@ public final class UnfinishedTasks {
 
 	private static final String LOOP_CUT_SHORT = "The application stops before the end of the task that has called "
 			+ "job '%s' for its due time %s, so any key that the task has not reached is left out. Check at the "
-			+ "endpoint 'locks' whether another instance has run those keys.";
+			+ "endpoint 'locks' which keys, including this one, have not succeeded since then.";
 
 	private static final String FAILED = "Job '%s' has failed during the shutdown, so its work for the due time %s "
 			+ "may be missing. Check its last run at the endpoint 'locks'.";
