@@ -21,6 +21,7 @@ import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfigu
 @Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("boot-neutral")
+@Tag("nightly")
 class DistantContractIntegrationTests {
 
 	@AutoClose

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Tag;
 @RedisServerTest
 @Tag("full")
 @Tag("boot-neutral")
+@Tag("nightly")
 class TlsContractIntegrationTests extends AbstractLockStoreContract {
 
 	@AutoClose

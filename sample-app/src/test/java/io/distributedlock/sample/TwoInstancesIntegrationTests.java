@@ -23,6 +23,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * key in Redis.
  */
 @Tag("full")
+@Tag("nightly")
 class TwoInstancesIntegrationTests {
 
 	private static final Duration WAIT_TIME = Duration.ofSeconds(2);
