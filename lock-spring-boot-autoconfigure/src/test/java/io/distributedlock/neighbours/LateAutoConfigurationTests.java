@@ -42,6 +42,7 @@ import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.integration.support.locks.DistributedLock;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
+import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -253,8 +254,18 @@ class LateAutoConfigurationTests {
 
 		@Bean
 		SchedulingConfigurer companyScheduler() {
-			return (registrar) -> {
-			};
+			return new CompanyScheduler();
+		}
+
+	}
+
+	/**
+	 * Not a lambda, because a pointcut does not match one reliably.
+	 */
+	static class CompanyScheduler implements SchedulingConfigurer {
+
+		@Override
+		public void configureTasks(ScheduledTaskRegistrar registrar) {
 		}
 
 	}
