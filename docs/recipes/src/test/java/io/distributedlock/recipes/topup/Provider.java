@@ -1,0 +1,13 @@
+package io.distributedlock.recipes.topup;
+
+import java.util.Optional;
+import java.util.UUID;
+
+interface Provider {
+
+	Status charge(UUID id, long cents, String cardToken);
+
+	// Never charges. Empty if the provider knows no such charge
+	Optional<Status> find(UUID id);
+
+}

@@ -1,0 +1,7 @@
+package io.distributedlock.recipes.topup;
+
+enum Status {
+
+	PENDING, PAID, FAILED
+
+}

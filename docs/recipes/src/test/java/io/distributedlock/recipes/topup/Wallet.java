@@ -1,0 +1,14 @@
+package io.distributedlock.recipes.topup;
+
+import jakarta.persistence.Entity;
+import jakarta.persistence.Id;
+
+@Entity
+class Wallet {
+
+	@Id
+	long id;
+
+	long cents;
+
+}
