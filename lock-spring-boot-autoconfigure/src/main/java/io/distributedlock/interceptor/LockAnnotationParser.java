@@ -106,7 +106,16 @@ final class LockAnnotationParser {
 			throw reader.invalid("It is fenced, but with PROCEED_UNLOCKED it would commit without its lock and fence.",
 					"Set onStoreFailure to THROW or SKIP, or remove fenced.", null);
 		}
+		describeJobs(definitions.stream().filter((definition) -> definition.job() != null).toList());
 		return new LockedMethod(enabled, leaseParameter, ResultReader.read(method, reader), null);
+	}
+
+	private void describeJobs(List<LockDefinition> locks) {
+		JobRegistry registry = this.jobs;
+		if (registry != null) {
+			boolean single = locks.stream().filter(LockDefinition::enabled).count() == 1;
+			locks.forEach((lock) -> registry.starter().describe(lock.spec(), lock.enabled(), single));
+		}
 	}
 
 	private static void checkOnceFor(List<LockDefinition> definitions, AttributeReader reader) {

@@ -31,7 +31,7 @@ record DueTimeClaims(JobDefinition job, JobRecord record, long now) {
 	/**
 	 * A clock that is ahead by more than these milliseconds counts as wrong.
 	 */
-	private static final long FAR = Duration.ofMinutes(1).toMillis();
+	static final long FAR = Duration.ofMinutes(1).toMillis();
 
 	private static final int REMEMBERED = 32;
 

@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -31,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * A timer looks at the runs, because nothing else may happen: the run can block the only
  * thread of the scheduler, and a fixed delay fires only after the run's end.
+ * <p>
+ * Retries and starts ask this class whether a job {@linkplain #isWorking is at work},
+ * because a run that hangs may have lost its lock.
  *
  * @since 0.1.0
  * @hidden
@@ -44,7 +46,10 @@ public final class HungRuns {
 
 	private static final long CHECK_INTERVAL = Duration.ofSeconds(1).toNanos();
 
-	private final Set<Watched> watched = ConcurrentHashMap.newKeySet();
+	/**
+	 * The calls in progress, and whether each has had its warning.
+	 */
+	private final Map<Watched, Boolean> watched = new ConcurrentHashMap<>();
 
 	/**
 	 * The milliseconds of each job's longest call on this instance. They stand in for the
@@ -86,7 +91,7 @@ public final class HungRuns {
 			@Nullable Thread thread) {
 		Watched call = new Watched(job, spec, firing, run, this.nanoTime.getAsLong(),
 				new AtomicReference<@Nullable Thread>(thread));
-		this.watched.add(call);
+		this.watched.put(call, false);
 		this.sweep.by(call.start() + CHECK_INTERVAL);
 		return (result) -> {
 			call.thread().set(null);
@@ -99,14 +104,24 @@ public final class HungRuns {
 		};
 	}
 
+	/**
+	 * Return whether a job is at work on this instance, with or without its lock.
+	 * @param tasks its schedules
+	 */
+	boolean isWorking(String key, List<? extends PlannedTask> tasks) {
+		// Between the calls of a @Retryable, only the task shows that the run goes on
+		return this.watched.keySet().stream().anyMatch((call) -> call.spec().key().equals(key))
+				|| tasks.stream().anyMatch((task) -> task.code().isStarted());
+	}
+
 	void check() {
-		if (!this.watched.isEmpty()) {
+		if (this.watched.containsValue(false)) {
 			this.sweep.by(this.nanoTime.getAsLong() + CHECK_INTERVAL);
 		}
-		for (Watched call : List.copyOf(this.watched)) {
+		for (Watched call : List.copyOf(this.watched.keySet())) {
 			long elapsed = elapsedMillis(call);
 			if (elapsed >= SHORTEST_MILLIS && elapsed >= 2 * previousMillis(call) && call.holdsUpSchedule(elapsed)
-					&& this.watched.remove(call)) {
+					&& this.watched.replace(call, false, true)) {
 				this.warnings.warnOfHang(logger,
 						("Job '%s' has been running for %d s, and holds up its schedule. If it hangs, restart this "
 								+ "instance, and give its calls timeouts. %s")

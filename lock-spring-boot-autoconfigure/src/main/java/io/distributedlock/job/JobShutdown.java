@@ -105,8 +105,16 @@ public final class JobShutdown {
 	}
 
 	/**
-	 * Return whether the application context has begun to close. Only the log depends on
-	 * this.
+	 * Return whether no run may be started on request, as the shutdown could cut it
+	 * short.
+	 */
+	boolean refusesStarts() {
+		return isStopping() || isClosing();
+	}
+
+	/**
+	 * Return whether the application context has begun to close. The outcome of a run
+	 * does not depend on this.
 	 */
 	boolean isClosing() {
 		return this.closing.getAsBoolean();

@@ -11,7 +11,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.Futures;
@@ -47,11 +46,6 @@ final class OwedRunRetry {
 	private final Warnings warnings;
 
 	private final List<TriggeredTask> tasks = new CopyOnWriteArrayList<>();
-
-	/**
-	 * Counts the calls of the job that are in progress, even if they have lost the lock.
-	 */
-	private final AtomicInteger calls = new AtomicInteger();
 
 	private final List<OwedRunWatch> watches = new ArrayList<>();
 
@@ -100,15 +94,6 @@ final class OwedRunRetry {
 
 	boolean hasTasks() {
 		return !this.tasks.isEmpty();
-	}
-
-	/**
-	 * Note a call of the job.
-	 * @return must be run when its work has ended
-	 */
-	Runnable called() {
-		this.calls.incrementAndGet();
-		return this.calls::decrementAndGet;
 	}
 
 	/**
@@ -246,14 +231,14 @@ final class OwedRunRetry {
 	}
 
 	private boolean isWorking() {
-		// Between the calls of a @Retryable, only the task shows that the run goes on
-		return this.calls.get() > 0 || this.tasks.stream().anyMatch((task) -> task.code().isStarted());
+		return this.jobs.hungRuns().isWorking(this.spec.key(), this.tasks);
 	}
 
 	private void warnOfEnd(long due, String reason) {
 		this.warnings.warn(logger,
 				("The retries of job '%s' for its due time %s end without a known success, because %s.%s Check its "
-						+ "last run at the endpoint 'locks', and repeat any missing work for that due time.")
+						+ "last run at the endpoint 'locks'. If that has ended and work is missing, call "
+						+ "JobOperations.start. It repeats only the latest due time, so repeat an older one yourself.")
 					.formatted(this.spec.key(), Instant.ofEpochMilli(due), reason, this.jobs.retries().isReady() ? ""
 							: " This instance retries no due time from before its startup until its runners have finished."),
 				"retries end " + this.spec.key());

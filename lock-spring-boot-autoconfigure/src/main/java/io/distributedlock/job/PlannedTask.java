@@ -1,5 +1,6 @@
 package io.distributedlock.job;
 
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
@@ -167,6 +168,13 @@ class PlannedTask {
 	 */
 	@Nullable Firing executing(boolean handedOver) {
 		return (handedOver || delay().orElse(0) <= 0) ? take() : null;
+	}
+
+	/**
+	 * Return a new firing for the latest cron time that has come, if there is one.
+	 */
+	Optional<Firing> latestCron() {
+		return Optional.empty();
 	}
 
 	/**

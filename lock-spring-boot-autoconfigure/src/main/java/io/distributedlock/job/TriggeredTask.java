@@ -5,6 +5,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -182,8 +183,17 @@ final class TriggeredTask extends PlannedTask {
 	 * {@link #now}.
 	 */
 	Firing attempt(long due, long previousStart) {
-		return new Firing(this.task, due, () -> now().orElseThrow(), Instant.ofEpochMilli(due), this)
-			.asOwedRun(previousStart);
+		return firing(due).asOwedRun(previousStart);
+	}
+
+	@Override
+	synchronized Optional<Firing> latestCron() {
+		long now = now().orElse(0);
+		return JobDefinition.latest(this::cronAfter, now, now).stream().mapToObj(this::firing).findAny();
+	}
+
+	private Firing firing(long due) {
+		return new Firing(this.task, due, () -> now().orElseThrow(), Instant.ofEpochMilli(due), this);
 	}
 
 	/**

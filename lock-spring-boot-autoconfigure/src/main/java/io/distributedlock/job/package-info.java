@@ -9,9 +9,9 @@
  * due times that an instance has <em>claimed</em>, and the outcome of the last run. A job
  * with keys has a lock and a record for each key.
  * <p>
- * <b>At the start,</b> each job is added to the {@code JobRegistry}, the one bean of this
- * package, as a {@code JobDefinition}. Spring does not tell a task when it was due. So
- * the {@code FiringScheduler} decorates Spring's scheduler, and adds each task with its
+ * <b>At the start,</b> each job is added to the {@code JobRegistry}, as a
+ * {@code JobDefinition}. Spring does not tell a task when it was due. So the
+ * {@code FiringScheduler} decorates Spring's scheduler, and adds each task with its
  * schedule to the {@code TaskRegistry}, as a {@code PlannedTask}. Its {@code TaskCode} is
  * what remains without the {@code TaskWrappers} of Spring and of tracing agents.
  * <p>
@@ -63,6 +63,11 @@
  * run that ends after Spring has stopped the beans counts as failed, so
  * {@code JobShutdown} tells the shutdown whether there is a run to wait for.
  * <p>
+ * <b>On request,</b> the {@code JobStarter} chooses a task and a due time, and a
+ * {@code StartRequest} has the scheduler execute that task. The firing takes the steps
+ * above, but the request decides whether it may claim the due time, even a claimed one.
+ * {@code ManualCalls} logs what a direct caller of the job cannot see.
+ * <p>
  * <b>The endpoint and the gauges</b> read a {@code JobHistory} for each job, which has a
  * {@code KeyHistory} for each key. That compares the record with the schedules of this
  * instance to tell whether a run is overdue. The {@code KeyIndex} lists the keys that
@@ -74,7 +79,8 @@
  * <p>
  * {@code UnknownSchedules} handles calls whose due time is unknown. {@code ClockChanges}
  * warns of daylight saving time, and {@code PeriodicTriggers} of due times that differ on
- * each instance. Only {@code DueTime} and {@code JobStatus} are API.
+ * each instance. Only {@code DueTime}, {@code JobOperations} and {@code JobStatus} are
+ * API.
  */
 @NullMarked
 package io.distributedlock.job;

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -245,7 +245,7 @@ class HungRunsTests {
 		if (this.context != null) {
 			// An asynchronous run ends after its caller
 			HungRuns runs = this.context.getBean(JobRegistry.class).hungRuns();
-			patiently().until(((Set<?>) ReflectionTestUtils.getField(runs, "watched"))::isEmpty);
+			patiently().until(((Map<?, ?>) ReflectionTestUtils.getField(runs, "watched"))::isEmpty);
 		}
 	}
 

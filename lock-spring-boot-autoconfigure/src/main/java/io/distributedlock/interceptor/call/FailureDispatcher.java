@@ -87,6 +87,7 @@ final class FailureDispatcher {
 			LockedCall call) throws Throwable {
 		LockDefinition definition = call.definition(reason.getKey());
 		if (definition.onContention() == OnContention.SKIP) {
+			call.onSkip().run();
 			notifyListeners(definition, invocation, reason, Outcome.SKIPPED);
 			return call.method().result().empty();
 		}

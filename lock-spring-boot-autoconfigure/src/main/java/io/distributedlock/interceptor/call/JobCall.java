@@ -30,29 +30,28 @@ record JobCall(LockedCall call, @Nullable JobRun run) {
 		boolean single = call.definitions().stream().filter((definition) -> definition.job() != null).count() == 1;
 		List<LockSpec> specs = new ArrayList<>(call.specs());
 		JobRun run = null;
+		Runnable onSkip = call.onSkip();
 		for (int i = 0; i < specs.size(); i++) {
 			JobDefinition job = call.definitions().get(i).job();
 			if (job != null) {
 				LockSpec spec = specs.get(i);
 				run = (jobs != null) ? jobs.begin(job, spec, firing, call.method().onStoreFailure(), single) : null;
 				specs.set(i, (run != null) ? run.spec() : job.withHold(spec, firing));
+				onSkip = (jobs != null) ? () -> jobs.manualCalls().skipped(spec, firing) : onSkip;
 			}
 		}
-		return new JobCall(new LockedCall(call.method(), specs, call.definitions()), run);
+		return new JobCall(new LockedCall(call.method(), specs, call.definitions(), onSkip), run);
 	}
 
 	/**
-	 * Warn if this call hangs, and hold back the job's retries until it ends.
+	 * Warn if this call hangs, and hold back the job's retries and starts until it ends.
 	 * @see HungRuns#watch
 	 */
 	Consumer<@Nullable Object> watch(@Nullable JobRegistry jobs, Firing firing, @Nullable Thread thread) {
 		for (int i = 0; jobs != null && i < this.call.specs().size(); i++) {
 			JobDefinition job = this.call.definitions().get(i).job();
 			if (job != null) {
-				LockSpec spec = this.call.specs().get(i);
-				return jobs.hungRuns()
-					.watch(job, spec, firing, this.run, thread)
-					.andThen(jobs.retries().holdBack(job, spec));
+				return jobs.hungRuns().watch(job, this.call.specs().get(i), firing, this.run, thread);
 			}
 		}
 		return (result) -> {

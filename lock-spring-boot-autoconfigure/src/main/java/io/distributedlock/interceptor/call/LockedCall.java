@@ -17,8 +17,14 @@ import io.distributedlock.once.OnceFor;
  * @param method the method
  * @param specs the locks of this call in the order of their keys; at least one
  * @param definitions for each of these locks, the annotation that asks for it
+ * @param onSkip runs if the call is skipped because a lock is busy
  */
-record LockedCall(LockedMethod method, List<LockSpec> specs, List<LockDefinition> definitions) {
+record LockedCall(LockedMethod method, List<LockSpec> specs, List<LockDefinition> definitions, Runnable onSkip) {
+
+	LockedCall(LockedMethod method, List<LockSpec> specs, List<LockDefinition> definitions) {
+		this(method, specs, definitions, () -> {
+		});
+	}
 
 	/**
 	 * Return the annotation that asks for a key, or the first one if the key is unknown.

@@ -1,0 +1,271 @@
+package io.distributedlock.job;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+
+import io.distributedlock.LockClosedException;
+import io.distributedlock.LockException;
+import io.distributedlock.LockHolder;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.LockTimer;
+import io.distributedlock.internal.PrintableLog;
+import io.distributedlock.job.Firing.Kind;
+import io.distributedlock.store.JobRecordStore.Snapshot;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One call of {@link JobOperations#start}. It has the scheduler execute the job's task,
+ * whose {@link JobRun} asks it for permission before it claims the due time.
+ * <p>
+ * A request is decided once: by its first failure, or by sending the claim. So the job
+ * never runs for a request that has failed, however late the scheduler executes the task.
+ */
+@SuppressWarnings("FutureReturnValueIgnored")
+final class StartRequest {
+
+	private static final PrintableLog logger = PrintableLog.of(JobOperations.class);
+
+	private static final Duration LIMIT = Duration.ofSeconds(30);
+
+	private static final long POLL = Duration.ofMillis(50).toNanos();
+
+	private final AtomicBoolean decided = new AtomicBoolean();
+
+	private final CompletableFuture<Instant> answer = new CompletableFuture<>() {
+
+		@Override
+		public boolean cancel(boolean interrupt) {
+			return decide() ? super.cancel(interrupt) : isCancelled();
+		}
+
+	};
+
+	private final JobRegistry jobs;
+
+	private final String name;
+
+	private final List<PlannedTask> tasks;
+
+	private final PlannedTask task;
+
+	private final Firing firing;
+
+	private final long nextCron;
+
+	private final long createdAt;
+
+	/**
+	 * The time of the request by the clock of the store, or a little earlier. Each
+	 * reading of the record can improve this estimate.
+	 */
+	private volatile long requestTime = Long.MIN_VALUE;
+
+	/**
+	 * The owner ID of the last run, as of the first reading.
+	 */
+	private volatile String previousOwner = "";
+
+	/**
+	 * The owner ID of the started run, until that is reported to have cost another run.
+	 */
+	private volatile @Nullable String owner;
+
+	/**
+	 * Create a request.
+	 * @param tasks all schedules of the job on this instance
+	 * @param task the one to execute
+	 * @param firing has the due time
+	 */
+	StartRequest(JobRegistry jobs, String name, List<PlannedTask> tasks, PlannedTask task, Firing firing) {
+		this.createdAt = jobs.nanoTime();
+		this.jobs = jobs;
+		this.name = name;
+		this.tasks = tasks;
+		this.task = task;
+		this.firing = firing;
+		this.nextCron = tasks.stream()
+			.filter(TriggeredTask.class::isInstance)
+			.flatMapToLong((each) -> each.expectedAfter(firing.due()).stream())
+			.min()
+			.orElse(Long.MAX_VALUE);
+	}
+
+	/**
+	 * Read the record, and plan the run. The reading comes first because a running job
+	 * may occupy the only thread of its scheduler.
+	 */
+	CompletableFuture<Instant> send() {
+		watch();
+		Objects.requireNonNull(this.jobs.requests(this.name))
+			.peek()
+			.thenAcceptAsync(this::plan, OutageRetry.CHECKS)
+			.exceptionally(this::fail);
+		return this.answer;
+	}
+
+	private void watch() {
+		if (isOpen()) {
+			LockTimer.SHARED.schedule(this::watch, POLL);
+		}
+	}
+
+	private void plan(Snapshot snapshot) {
+		JobRecord record = new JobRecord(snapshot.text());
+		String holder = snapshot.holder();
+		if (holder != null && !JobRegistry.isIdle(snapshot, holder)) {
+			throw busy(
+					(record.has(JobRecord.END) && record.isLockedBy(holder))
+							? "its last run keeps the lock, as during minHold" : "it is running",
+					LockTemplate.describe(holder, null));
+		}
+		if (this.jobs.hungRuns().isWorking(this.name, this.tasks)) {
+			throw busy("it is running on this instance", null);
+		}
+		this.previousOwner = record.text(JobRecord.OWNER);
+		estimateRequestTime(snapshot.time());
+		this.task.scheduler().schedule(this.task.code().replacedBy(this::execute), Instant.EPOCH);
+	}
+
+	private void estimateRequestTime(long now) {
+		this.requestTime = Math.max(this.requestTime, now - (this.jobs.nanoTime() - this.createdAt) / 1_000_000);
+	}
+
+	private void execute() {
+		try {
+			if (isOpen() && this.task.isCancelled()) {
+				fail(new IllegalStateException(notStarted("its task was cancelled, for example by a refresh")));
+			}
+			if (isOpen()) {
+				this.task.execute(this.firing.requestedBy(this));
+			}
+		}
+		catch (RuntimeException | Error ex) {
+			fail(ex);
+			throw ex;
+		}
+	}
+
+	boolean isFor(String key) {
+		return this.name.equals(key);
+	}
+
+	/**
+	 * Refuse the run if the record shows that it must not begin now.
+	 * @param minHold that of the run, if any
+	 * @throws LockNotAcquiredException if it must not
+	 */
+	void check(OwedRuns runs, @Nullable Duration minHold) {
+		estimateRequestTime(runs.now());
+		// A short run may even have ended before the first reading
+		if (!runs.record().text(JobRecord.OWNER).equals(this.previousOwner)
+				|| (runs.lastStart() > this.requestTime && runs.lastStart() <= runs.now())) {
+			throw busy("another run has begun since the request", null);
+		}
+		if (this.firing.kind() != Kind.CRON) {
+			return;
+		}
+		// A success would count for the next due time, and a minHold would shut that out
+		long now = Math.max(runs.now(), this.firing.localTime());
+		if (now >= this.nextCron || runs.hasBegun(this.nextCron)) {
+			throw busy("its next due time has come, here or by the clock of the store or another instance", null);
+		}
+		if (minHold != null && now + minHold.toMillis() >= this.nextCron) {
+			throw busy("its next due time would fall into the minHold of this run", null);
+		}
+		if (this.firing.due() > runs.now() + DueTimeClaims.FAR && !runs.hasBegun(this.firing.due())) {
+			throw busy("the clock of this instance is ahead of the store, where that time has not come", null);
+		}
+	}
+
+	/**
+	 * Let the write of the claim decide, which has a time limit of its own.
+	 * @param owner the owner ID of the run
+	 * @param write sends the claim
+	 */
+	CompletableFuture<Void> claim(String owner, Supplier<CompletableFuture<Void>> write) {
+		if (!isOpen() || !decide()) {
+			throw busy("the request has ended", null);
+		}
+		this.owner = owner;
+		CompletableFuture<Void> written = Futures.attempt(write);
+		written
+			.thenRun(() -> logger
+				.info("Job '%s' is started on request for its due time %s".formatted(this.name, this.firing.dueTime())))
+			.whenCompleteAsync((done, failure) -> {
+				if (failure != null) {
+					this.answer.completeExceptionally(Futures.unwrap(failure));
+				}
+				this.answer.complete(this.firing.dueTime());
+			}, OutageRetry.CHECKS);
+		return written;
+	}
+
+	/**
+	 * Pass the reason why the run has not begun to the caller.
+	 * @return a reason that skips the method, even with {@code PROCEED_UNLOCKED}
+	 */
+	LockException refused(LockException reason) {
+		fail(reason);
+		return (reason instanceof LockNotAcquiredException) ? reason : busy("the request has failed", null);
+	}
+
+	/**
+	 * Warn once if the started run has made the scheduler of this instance skip a run.
+	 * @param holder the owner ID in the lock that the skipped run has found
+	 */
+	void checkSkipped(Firing skipped, @Nullable String holder) {
+		if (holder != null && holder.equals(this.owner)) {
+			this.owner = null;
+			logger.warn(("Job '%s' skips its due time %s on this instance, because the run that was started on request "
+					+ "for %s still has the lock. If no other instance makes up for it, call JobOperations.start again "
+					+ "after that run.")
+				.formatted(this.name, skipped.dueTime(), this.firing.dueTime()));
+		}
+	}
+
+	private boolean isOpen() {
+		if (this.jobs.shutdown().refusesStarts()) {
+			fail(new LockClosedException(this.name));
+		}
+		else if (this.jobs.nanoTime() - this.createdAt >= LIMIT.toNanos()) {
+			fail(new TimeoutException(notStarted(
+					"it has not begun within %d s. Its scheduler or executor is busy, or an aspect has skipped it"
+						.formatted(LIMIT.toSeconds()))));
+		}
+		return isUndecided();
+	}
+
+	boolean isUndecided() {
+		// The caller may complete the future itself, as with orTimeout
+		return !this.decided.get() && !this.answer.isDone();
+	}
+
+	private boolean decide() {
+		return this.decided.compareAndSet(false, true);
+	}
+
+	private @Nullable Void fail(Throwable failure) {
+		if (decide()) {
+			OutageRetry.CHECKS.execute(() -> this.answer.completeExceptionally(Futures.unwrap(failure)));
+		}
+		return null;
+	}
+
+	LockNotAcquiredException busy(String reason, @Nullable LockHolder holder) {
+		return LockNotAcquiredException.withMessage(notStarted(reason), this.name, holder);
+	}
+
+	private String notStarted(String reason) {
+		return "Job '%s' is not started for its due time %s, because %s. Check its status before you try again."
+			.formatted(LockException.printable(this.name), this.firing.dueTime(), reason);
+	}
+
+}
