@@ -1,6 +1,7 @@
 package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -13,8 +14,9 @@ import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProc
 import org.springframework.util.ClassUtils;
 
 /**
- * Warns if an application has jobs but no scheduling. Spring ignores {@code @Scheduled}
- * silently then, and a job that no instance schedules is never overdue.
+ * Warns of jobs whose {@code @Scheduled} Spring ignores silently: the application has no
+ * scheduling, or the bean overrides the annotated method. A job that no instance
+ * schedules is never overdue.
  */
 final class DisabledScheduling {
 
@@ -22,15 +24,25 @@ final class DisabledScheduling {
 
 	private static final int MAX_LISTED = 10;
 
+	private static final String OVERRIDDEN = "Spring does not schedule job '%s' of %s, because @Scheduled is not "
+			+ "inherited by a method that overrides or implements %s(). Repeat @Scheduled on that method. If only "
+			+ "other code should call the job, write @Scheduled(cron = \"-\") there.";
+
 	private DisabledScheduling() {
 	}
 
 	/**
-	 * Log the warning if it applies.
+	 * Log the warnings that apply.
 	 * @param types the types of all beans, because the {@code @Scheduled} method that
 	 * calls a job may be in a bean without locks
 	 */
 	static void report(ListableBeanFactory beanFactory, List<DeclaredLock> locks, Stream<Class<?>> types) {
+		locks.stream()
+			.filter(DisabledScheduling::isOverridden)
+			.map((lock) -> OVERRIDDEN.formatted(lock.definition().spec().name(), lock.target().userClass().getName(),
+					lock.target().method().getName()))
+			.distinct()
+			.forEach(logger::warn);
 		if (beanFactory.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, true, false).length > 0
 				|| locks.stream().noneMatch((lock) -> lock.definition().job() != null)) {
 			return;
@@ -48,6 +60,13 @@ final class DisabledScheduling {
 							(methods.size() > MAX_LISTED) ? " and %d more".formatted(methods.size() - MAX_LISTED)
 									: ""));
 		}
+	}
+
+	private static boolean isOverridden(DeclaredLock lock) {
+		// An abstract type is the declared one of a bean that does not exist yet, whose
+		// class may repeat the annotation
+		JobDefinition job = lock.definition().job();
+		return job != null && job.isScheduleIgnored() && !Modifier.isAbstract(lock.target().userClass().getModifiers());
 	}
 
 	private static Stream<Method> scheduledMethods(Class<?> type) {

@@ -267,8 +267,8 @@ final class LockAnnotationParser {
 		// a method with parameters
 		if ((bySchedule || annotation.getMetaTypes().contains(ScheduledLock.class))
 				&& (JobDefinition.isScheduled(method) || !annotation.getString("key").isEmpty())) {
-			return new JobDefinition(method, (text) -> reader.resolve("schedule", text), this.limits.maxTtl(),
-					retryFor);
+			return new JobDefinition(method, target.userClass(), (text) -> reader.resolve("schedule", text),
+					this.limits.maxTtl(), retryFor);
 		}
 		if (bySchedule && target.createsBean()) {
 			throw reader.invalid("Its lock would cover only the creation of the bean.", ResultReader.LOCK_THE_WORK,

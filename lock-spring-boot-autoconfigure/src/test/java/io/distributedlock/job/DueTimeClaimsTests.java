@@ -38,7 +38,8 @@ class DueTimeClaimsTests {
 
 	@BeforeEach
 	void readSchedules(TestInfo test) {
-		this.job = new JobDefinition(test.getTestMethod().orElseThrow(), UnaryOperator.identity(), null, Duration.ZERO);
+		this.job = new JobDefinition(test.getTestMethod().orElseThrow(), getClass(), UnaryOperator.identity(), null,
+				Duration.ZERO);
 	}
 
 	@Test

@@ -102,8 +102,8 @@ class JobSimulationIntegrationTests {
 
 	private void simulate(TestInfo test, boolean delay, int periods) {
 		this.locks.start();
-		JobDefinition job = new JobDefinition(test.getTestMethod().orElseThrow(), UnaryOperator.identity(), null,
-				Duration.ZERO);
+		JobDefinition job = new JobDefinition(test.getTestMethod().orElseThrow(), getClass(), UnaryOperator.identity(),
+				null, Duration.ZERO);
 		for (int i = 0; i < 3; i++) {
 			new Instance(job, delay).plan();
 		}

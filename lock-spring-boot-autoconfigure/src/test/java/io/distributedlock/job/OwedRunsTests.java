@@ -127,7 +127,8 @@ class OwedRunsTests {
 	private static JobDefinition job(String cron, String zone, long retryFor) {
 		return new JobDefinition(
 				ReflectionUtils.findMethod(OwedRunsTests.class, "job", String.class, String.class, long.class),
-				(text) -> text.replace("CRON", cron).replace("ZONE", zone), null, Duration.ofMillis(retryFor));
+				OwedRunsTests.class, (text) -> text.replace("CRON", cron).replace("ZONE", zone), null,
+				Duration.ofMillis(retryFor));
 	}
 
 }

@@ -169,7 +169,8 @@ final class SimulatedJob implements AutoCloseable {
 
 		Instance(String method) {
 			this.method = ReflectionUtils.findMethod(Instance.class, method);
-			this.job = new JobDefinition(this.method, UnaryOperator.identity(), null, Duration.ZERO);
+			this.job = new JobDefinition(this.method, this.method.getDeclaringClass(), UnaryOperator.identity(), null,
+					Duration.ZERO);
 			this.jobs.add(this.job, Instance.class, SPEC, false);
 		}
 
