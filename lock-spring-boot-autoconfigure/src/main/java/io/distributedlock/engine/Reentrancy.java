@@ -1,10 +1,12 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 
 import io.distributedlock.LockAlreadyHeldException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Reentrancy {
 
+	private static final PrintableLog logger = PrintableLog.of(Reentrancy.class);
+
 	private static final long POLL_INTERVAL = Duration.ofMillis(2).toNanos();
 
 	private final ThreadLeases threadLeases;
@@ -25,6 +29,8 @@ final class Reentrancy {
 	private final LockClock clock;
 
 	private final CoroutineReentry coroutineReentry = new CoroutineReentry();
+
+	private final AtomicBoolean warned = new AtomicBoolean();
 
 	Reentrancy(ThreadLeases threadLeases, LeaseOperations leases, LockClock clock) {
 		this.threadLeases = threadLeases;
@@ -52,8 +58,16 @@ final class Reentrancy {
 		if (inUse && (!lease.isReentrant() || !spec.isReentrant())) {
 			throw new LockAlreadyHeldException(spec.key());
 		}
+		boolean leftBehind = lease.isLeftBehind();
 		if ((!inUse && isOccupied(lease)) || !lease.enter()) {
 			return null;
+		}
+		if (leftBehind && this.warned.compareAndSet(false, true)) {
+			logger.warn(("A task has entered lock '%s' without waiting, because an earlier task of its thread '%s' has "
+					+ "not released it. If that task has handed its lease to another thread, or has left it to expire, "
+					+ "call detach() on the lease right after acquiring it. Otherwise the lock does not keep later tasks "
+					+ "of that thread out. This is reported once.")
+				.formatted(lease.key(), Thread.currentThread().getName()));
 		}
 		if (inUse) {
 			this.coroutineReentry.check(lease);

@@ -17,6 +17,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.integration.DistributedLockRegistry;
 import io.distributedlock.shedlock.DistributedLockProvider;
+import io.distributedlock.testsupport.OwnLog;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import org.awaitility.Awaitility;
@@ -41,6 +42,8 @@ class ExpiringLeaseTests {
 	private static final Duration TTL = Duration.ofMinutes(1);
 
 	private static final LockSpec FIXED = LockSpec.of("sms").withTtl(TTL).withRenew(false);
+
+	private static final LockSpec EXPORT = LockSpec.of("export").withWaitTime(Duration.ZERO);
 
 	private final ControlledStore store = new ControlledStore();
 
@@ -98,6 +101,40 @@ class ExpiringLeaseTests {
 			return null;
 		}));
 		run(() -> assertThat(this.locks.execute(FIXED, LockLease::isHeld)).isTrue());
+	}
+
+	@Test
+	void tasksThatEnterTheLeaseOfAnEarlierTaskGetOneWarning() {
+		try (OwnLog log = new OwnLog()) {
+			for (int i = 0; i < 3; i++) {
+				runAsTaskOfSpring(() -> assertThat(this.locks.tryAcquire(EXPORT)).isPresent());
+			}
+			assertThat(log.warnings()).singleElement().asString().contains("lock 'export'", "earlier task", "detach()");
+		}
+	}
+
+	@Test
+	void detachedLeaseKeepsLaterTasksOutWithoutAWarning() {
+		try (OwnLog log = new OwnLog()) {
+			runAsTaskOfSpring(() -> this.locks.acquire(EXPORT).detach());
+			runAsTaskOfSpring(() -> assertThat(this.locks.tryAcquire(EXPORT)).isEmpty());
+			assertThat(log.warnings()).isEmpty();
+		}
+	}
+
+	@Test
+	void taskThatEntersItsOwnLeaseGetsNoWarning() {
+		try (OwnLog log = new OwnLog()) {
+			runAsTaskOfSpring(() -> this.locks.acquire(FIXED));
+			runAsTaskOfSpring(() -> {
+				this.locks.acquire(EXPORT);
+				long inner = ThreadTasks.begin();
+				this.locks.acquire(EXPORT);
+				ThreadTasks.end(inner);
+				assertThat(this.locks.execute(EXPORT, LockLease::isHeld)).isTrue();
+			});
+			assertThat(log.warnings()).isEmpty();
+		}
 	}
 
 	@ParameterizedTest
