@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 
 import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.LockTimer;
@@ -298,8 +299,10 @@ final class OutageRetry {
 								+ "earlier run, so check at the endpoint 'locks' that it runs."
 						: "Job '%s' is not tried again for its due time %s, because %s.%s Check at the endpoint "
 								+ "'locks' whether another instance has run it.";
-				logger.warn(message.formatted(first.key(), first.firing().dueTime(), reason, otherKeys(runs)));
-				this.stopReported = isStopped() || this.task.isCancelled();
+				boolean stop = isStopped() || this.task.isCancelled();
+				Consumer<String> log = (stop && UnfinishedTasks.isPoller(first)) ? logger::info : logger::warn;
+				log.accept(message.formatted(first.key(), first.firing().dueTime(), reason, otherKeys(runs)));
+				this.stopReported = stop;
 				forget(runs);
 			}
 		}

@@ -106,15 +106,18 @@ final class OwedRunRetry {
 	/**
 	 * Log until when a failed run is retried, if an attempt can follow it.
 	 * @param runs the record with the end of that run
+	 * @param logs false to only answer
 	 * @return whether one can
 	 */
-	boolean announce(long due, OwedRuns runs) {
+	boolean announce(long due, OwedRuns runs, boolean logs) {
 		long end = this.job.endOfRetries(due);
 		Duration limit = this.jobs.holdLimit(this.spec);
 		if (hasTasks() && runs.isOwed(due) && runs.pauseEnd(due) < end
 				&& (limit == null || !runs.mayHaveExceeded(due, limit, runs.now()))) {
-			logger.info("Job '%s' has failed for its due time %s, and is retried until %s".formatted(this.spec.key(),
-					Instant.ofEpochMilli(due), Instant.ofEpochMilli(end)));
+			if (logs) {
+				logger.info("Job '%s' has failed for its due time %s, and is retried until %s"
+					.formatted(this.spec.key(), Instant.ofEpochMilli(due), Instant.ofEpochMilli(end)));
+			}
 			return true;
 		}
 		return false;

@@ -19,7 +19,8 @@ import org.springframework.scheduling.config.TaskExecutionOutcome.Status;
  * remaining keys of a loop, or a run that fails. A scheduler on virtual threads logs no
  * exceptions during a shutdown, so this may be the only trace. An execution gets one
  * warning for a job. It is logged on the thread that closes the application context,
- * because the JVM may end right afterwards.
+ * because the JVM may end right afterwards. A frequent poller gets a line at INFO
+ * instead, as many shutdowns cut one short.
  *
  * @since 0.1.0
  * @hidden
@@ -37,9 +38,15 @@ public final class UnfinishedTasks {
 
 	private static final long POLL_MILLIS = 10;
 
+	private static final long SOON = Duration.ofMinutes(1).toMillis();
+
 	private static final String LOOP_CUT_SHORT = "The application stops before the end of the task that has called "
 			+ "job '%s' for its due time %s, so any key that the task has not reached is left out. Check at the "
 			+ "endpoint 'locks' which keys, including this one, have not succeeded since then.";
+
+	private static final String TASK_FAILED = "The task that has called job '%s' for its due time %s has failed during "
+			+ "the shutdown. It is unknown whether it had further keys, so check at the endpoint 'locks' that each key "
+			+ "has succeeded since then.";
 
 	private static final String FAILED = "Job '%s' has failed during the shutdown, so its work for the due time %s "
 			+ "may be missing. Check its last run at the endpoint 'locks'.";
@@ -108,20 +115,42 @@ public final class UnfinishedTasks {
 		for (LastCall call : this.lastCalls.values()) {
 			if (call.isLoopWith(Status.STARTED) || call.isLoopWith(Status.ERROR)) {
 				Failure failure = this.failures.remove(call.run().jobName());
-				warn(LOOP_CUT_SHORT, call.run(), (failure != null) ? failure.exception() : null);
+				// The task's own code may have failed between two keys, or after the last
+				String message = (failure == null && call.isLoopWith(Status.ERROR)) ? TASK_FAILED : LOOP_CUT_SHORT;
+				log(message, call.run(), (failure != null) ? failure.exception() : null);
 			}
 		}
 		for (Failure failure : this.failures.values()) {
-			warn(FAILED + (failure.run().isKeyed() ? " Check its other keys, too." : ""), failure.run(),
+			log(FAILED + (failure.run().isKeyed() ? " Check its other keys, too." : ""), failure.run(),
 					failure.exception());
 		}
 	}
 
-	private static void warn(String message, JobRun run, @Nullable Throwable exception) {
+	private static void log(String warning, JobRun run, @Nullable Throwable exception) {
 		OutageRetry retry = run.firing().attempts().retry();
-		if (retry == null || !retry.hasReportedStop()) {
-			logger.warn(message.formatted(run.key(), run.firing().dueTime()), exception);
+		if (retry != null && retry.hasReportedStop()) {
+			return;
 		}
+		if (isPoller(run)) {
+			logger.info(("The task of job '%s' has not finished for its due time %s, because it has failed or the "
+					+ "application stops. It is due again within a minute.%s")
+				.formatted(run.key(), run.firing().dueTime(), (exception != null) ? " Cause: " + exception : ""));
+		}
+		else {
+			logger.warn(warning.formatted(run.key(), run.firing().dueTime()), exception);
+		}
+	}
+
+	/**
+	 * Return whether the task of a run is due again within a minute of its due time. The
+	 * time from now would not do, because a daily run may be that long. A job with
+	 * {@code retryFor} is no poller, as it owes a run for each due time.
+	 */
+	static boolean isPoller(JobRun run) {
+		PlannedTask task = run.firing().source();
+		Instant due = run.firing().dueTime();
+		return task != null && due != null && !run.history().job().hasRetryFor()
+				&& task.expectedAfter(due.toEpochMilli()).orElse(Long.MAX_VALUE) <= due.toEpochMilli() + SOON;
 	}
 
 	private record Failure(JobRun run, Throwable exception) {

@@ -484,7 +484,7 @@ class RetryForTests {
 	}
 
 	@ParameterizedTest
-	@CsvSource({ "cron=-, another task calls", "cron=0 * * * * *, their first pause",
+	@CsvSource({ "cron=-, another task calls", "cron=0 * * * * *, a pause of at least 60000 ms",
 			"distributed-lock.locks.job.min-hold=7h, its minHold" })
 	void retryForWithoutEffectIsReportedOnce(String setting, String reason) {
 		Instance instance = withWork(this.world.add(setting));
@@ -496,6 +496,29 @@ class RetryForTests {
 			.singleElement()
 			.asString()
 			.contains(reason);
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "0 * * * * *, 6h, 60000, 60s", "0 0 6 * * *, 50ms, 100, 86400s" })
+	void retryForThatEndsWithinItsPauseNamesTheTimesAndAValue(String cron, String retryFor, int pause, String value) {
+		start("cron=" + cron, "retry-for=" + retryFor);
+		this.world.until(0);
+		assertThat(this.log.warnings()).singleElement()
+			.asString()
+			.contains("has no effect", "a pause of at least " + pause + " ms", "runs are " + value + " apart")
+			.endsWith("Set retryFor to " + value + ".");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "6h, 1", "60s, 2" })
+	void valueThatTheWarningNamesGivesARetryBeforeTheNextRun(String retryFor, int runs) {
+		Instance instance = start("cron=0 * * * * *", "retry-for=" + retryFor);
+		this.script.add(FAILS);
+		this.world.until(0);
+		this.world.skipSeconds(5);
+		instance.act();
+		assertThat(this.dueTimes).hasSize(runs).containsOnly(SimulatedDeployment.SIX);
+		assertThat(this.log.warnings()).hasSize(2 - runs);
 	}
 
 	@Test

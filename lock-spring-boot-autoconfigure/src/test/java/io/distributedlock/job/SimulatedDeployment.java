@@ -39,6 +39,8 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 
 	private volatile int minute = -1;
 
+	private volatile int second;
+
 	final LockStore memory = TimedMemoryLocks.create(() -> now().toEpochMilli() * 1_000_000);
 
 	private final LockStore store = (LockStore) Proxy.newProxyInstance(getClass().getClassLoader(),
@@ -50,7 +52,7 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 	}
 
 	private Instant now() {
-		return SIX.plus(Duration.ofMinutes(this.minute));
+		return SIX.plus(Duration.ofMinutes(this.minute)).plusSeconds(this.second);
 	}
 
 	/**
@@ -74,6 +76,11 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 	 */
 	void skipTo(int minute) {
 		this.minute = minute;
+		this.second = 0;
+	}
+
+	void skipSeconds(int seconds) {
+		this.second += seconds;
 	}
 
 	void expireLock() {

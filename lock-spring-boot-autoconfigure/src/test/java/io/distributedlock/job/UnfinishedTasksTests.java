@@ -11,6 +11,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.memory.TimedMemoryLocks;
 import io.distributedlock.store.LockStore;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -23,13 +24,17 @@ import org.mockito.AdditionalAnswers;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.context.event.GenericApplicationListener;
 import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.resilience.annotation.Retryable;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.util.Assert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyBoolean;
@@ -89,14 +94,67 @@ class UnfinishedTasksTests {
 	}
 
 	@Test
-	void loopWhoseOwnCodeFailsDuringTheShutdownIsReported(CapturedOutput output) {
+	void loopWhoseOwnCodeFailsIsReportedWithoutClaimingThatKeysAreLeftOut(CapturedOutput output) {
 		start(new MemoryLockStore());
 		closeDuring((billing) -> {
 			throw new IllegalStateException("The database is closed");
 		});
 		assertThat(warnings(output)).singleElement()
 			.asString()
-			.contains("job 'billing::a'", "has not reached is left out");
+			.contains("WARN", "job 'billing::a'", "has failed during the shutdown", "whether it had further keys")
+			.doesNotContain("left out");
+	}
+
+	@Test
+	void loopThatTheFailureOfAKeyEndsLeavesTheOtherKeysOut(CapturedOutput output) {
+		start(new MemoryLockStore());
+		closeDuring((billing) -> billing.charge("b", false));
+		assertThat(warnings(output)).singleElement()
+			.asString()
+			.contains("WARN", "job 'charge::b'", "has not reached is left out");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "0 * * * * *, INFO", "0 */2 * * * *, WARN" })
+	void loopThatIsDueAgainWithinAMinuteGetsNoWarning(String cron, String level, CapturedOutput output) {
+		start(new MemoryLockStore(), "cron=" + cron);
+		closeDuring((billing) -> billing.charge("b", false));
+		assertThat(warnings(output)).singleElement().asString().contains(level, "'charge::b'");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "0 * * * * *, INFO", "0 */2 * * * *, WARN" })
+	void retryOfALoopThatIsDueAgainWithinAMinuteEndsWithoutAWarning(String cron, String level, CapturedOutput output) {
+		start(failingStore(), "cron=" + cron);
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> this.scheduler.fire("billAll"));
+		this.context.close();
+		assertThat(warnings(output)).singleElement().asString().contains(level, "'billing::a' is not tried again");
+	}
+
+	@Test
+	void pollerThatFailsGetsOneLineWithoutATrace(CapturedOutput output) {
+		failDuringTheShutdown("poll", "poll=0 * * * * *");
+		assertThat(warnings(output)).singleElement()
+			.asString()
+			.contains("INFO", "job 'poll'", "due again within a minute", "IllegalStateException: Cut short");
+		assertThat(output).doesNotContain("Failing.poll(");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "0 0 6 * * *, 0", "0 * * * * *, 1s" })
+	void jobThatIsRareOrHasUsedUpItsRetryForGetsAWarningWithATrace(String cron, String retryFor,
+			CapturedOutput output) {
+		failDuringTheShutdown("poll", "poll=" + cron, "distributed-lock.locks.poll.retry-for=" + retryFor);
+		assertThat(warnings(output)).singleElement().asString().contains("WARN", "'poll'", "may be missing");
+		assertThat(output).contains("Failing.poll(");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "6h, INFO, is retried until", "0, WARN, may be missing" })
+	void retryableJobGetsAWarningOnlyIfNoRetryFollows(String retryFor, String level, String text,
+			CapturedOutput output) {
+		failDuringTheShutdown("retry", "retry=0 0 6 * * *", "distributed-lock.locks.retry.retry-for=" + retryFor);
+		assertThat(warnings(output)).singleElement().asString().contains(level, "'retry'", text);
 	}
 
 	@ParameterizedTest
@@ -187,6 +245,22 @@ class UnfinishedTasksTests {
 		this.context.close();
 	}
 
+	/**
+	 * Run a job of {@link Failing} two seconds late, when the context begins to close.
+	 */
+	private void failDuringTheShutdown(String method, String... properties) {
+		this.context = JobApplication.start((beans) -> {
+			beans.registerBean(LockStore.class,
+					() -> TimedMemoryLocks.create(() -> this.now.toEpochMilli() * 1_000_000));
+			beans.registerBean(ManualScheduler.class, () -> this.scheduler);
+			beans.registerBean(Failing.class);
+			beans.addApplicationListener(GenericApplicationListener.forEventType(ContextClosedEvent.class,
+					(event) -> catchThrowable(() -> this.scheduler.fire(method))));
+		}, properties);
+		this.now = DUE.plusSeconds(2);
+		this.context.close();
+	}
+
 	private CompletableFuture<Void> pauseAfterTwoTenants(Runnable pause) {
 		this.loop = (billing) -> TENANTS.forEach((tenant) -> {
 			if (tenant.equals("c")) {
@@ -209,7 +283,7 @@ class UnfinishedTasksTests {
 		return output.toString().lines().filter((line) -> line.contains("due time " + DUE)).toList();
 	}
 
-	private void start(LockStore store) {
+	private void start(LockStore store, String... properties) {
 		this.context = JobApplication.start((beans) -> {
 			beans.registerBean(LockStore.class, () -> store);
 			beans.registerBean(ManualScheduler.class, () -> this.scheduler);
@@ -218,7 +292,7 @@ class UnfinishedTasksTests {
 				Billing billing = beans.getBean(Billing.class);
 				return new Loop(() -> this.loop.accept(billing));
 			});
-		});
+		}, properties);
 		this.now = DUE;
 	}
 
@@ -230,9 +304,26 @@ class UnfinishedTasksTests {
 			this.code = code;
 		}
 
-		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		@Scheduled(cron = "${cron:0 0 6 * * *}", zone = "UTC")
 		void billAll() {
 			this.code.run();
+		}
+
+	}
+
+	static class Failing {
+
+		@Scheduled(cron = "${poll:-}", zone = "UTC")
+		@ScheduledLock(name = "poll")
+		void poll() {
+			throw new IllegalStateException("Cut short");
+		}
+
+		@Retryable(maxRetries = 2, delay = 1)
+		@Scheduled(cron = "${retry:-}", zone = "UTC")
+		@ScheduledLock(name = "retry")
+		void retry() {
+			throw new IllegalStateException("Cut short");
 		}
 
 	}
