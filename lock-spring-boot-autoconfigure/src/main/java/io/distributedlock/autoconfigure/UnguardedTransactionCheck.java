@@ -1,6 +1,7 @@
 package io.distributedlock.autoconfigure;
 
 import java.lang.reflect.Method;
+import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 
 import io.distributedlock.interceptor.LockAdvisor;
@@ -57,7 +58,7 @@ record UnguardedTransactionCheck(ConfigurableListableBeanFactory beans,
 		try {
 			int lockOrder = this.beans.getBean(LockAdvisor.class).getOrder();
 			return this.transactions.begunBy(method, targetClass) instanceof TransactionAttribute own
-					&& !own.isReadOnly() && mayBeReactive(own)
+					&& !own.isReadOnly() && mayBeReactive(own, method.getReturnType())
 					&& this.beans.getBean(BeanFactoryTransactionAttributeSourceAdvisor.class).getOrder() >= lockOrder;
 		}
 		catch (RuntimeException ex) {
@@ -68,13 +69,15 @@ record UnguardedTransactionCheck(ConfigurableListableBeanFactory beans,
 	}
 
 	/**
-	 * Guess the kind of the transaction manager without creating one.
+	 * Guess the kind of the transaction manager without creating one. A future is the
+	 * usual result of blocking code, so any blocking manager explains it.
 	 */
-	private boolean mayBeReactive(TransactionAttribute own) {
+	private boolean mayBeReactive(TransactionAttribute own, Class<?> result) {
+		boolean future = CompletionStage.class.isAssignableFrom(result);
 		return this.beans.getBeanNamesForType(ReactiveTransactionManager.class, true, false).length > 0
 				&& Stream.of(this.beans.getBeanNamesForType(PlatformTransactionManager.class, true, false))
-					.noneMatch((name) -> StringUtils.hasText(own.getQualifier()) ? name.equals(own.getQualifier())
-							: this.beans.getMergedBeanDefinition(name).isPrimary());
+					.noneMatch((name) -> future || (StringUtils.hasText(own.getQualifier())
+							? name.equals(own.getQualifier()) : this.beans.getMergedBeanDefinition(name).isPrimary()));
 	}
 
 }

@@ -129,7 +129,11 @@ public final class LockedBeansVerifier
 		UnfencedWriters.report(locks);
 		OnceOverloads.report(locks);
 		OnceWithoutKey.report(locks);
-		List<TargetMethod> methods = locks.stream().map(DeclaredLock::target).distinct().toList();
+		// A method is declared once more for each method that it overrides
+		List<TargetMethod> methods = locks.stream()
+			.map((lock) -> TargetMethod.of(lock.target().method(), lock.target().userClass()))
+			.distinct()
+			.toList();
 		this.beanFactory.getBeanProvider(LockedMethodCheck.class, false)
 			.forEach((check) -> methods.forEach((target) -> check.check(target.method(), target.userClass())));
 		DisabledScheduling.report(this.beanFactory, locks, Stream.of(this.beanFactory.getBeanDefinitionNames())

@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
+import io.distributedlock.ScheduledLock;
 import io.distributedlock.interceptor.call.LockedMethod;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
@@ -25,6 +26,7 @@ import io.distributedlock.job.JobDefinition;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.support.StaticMethodMatcherPointcut;
+import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.util.ClassUtils;
@@ -182,11 +184,7 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 						.formatted(LockedMethod.describe(method), ResultReader.LOCK_THE_WORK));
 				}
 				else if (locked.isPresent() && !locked.get().isForOneCaller() && JobDefinition.isScheduled(method)) {
-					warnings.add(("%s is @Scheduled. Despite its lock, it may run on several instances, one after the "
-							+ "other, or fail because the lock is busy. To run it on one instance, write "
-							+ "@ScheduledLock instead of @DistributedLock. If other methods use that lock, take it "
-							+ "inside the job with LockOperations, and give the @ScheduledLock another name.")
-						.formatted(LockedMethod.describe(method)));
+					warnings.add(notForOneCaller(TargetMethod.of(method, userClass).method(), locked.get()));
 				}
 			}
 			catch (InvalidLockDefinitionException ex) {
@@ -198,6 +196,20 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 			warnOfFinalMethods(userClass);
 		}
 		return found;
+	}
+
+	private static String notForOneCaller(Method method, LockedMethod locked) {
+		if (locked.isJob() && AnnotatedElementUtils.hasAnnotation(method, ScheduledLock.class)) {
+			return ("%s is a job with 'on-contention=THROW', so its scheduled task fails on each instance that should "
+					+ "skip the run. Remove that setting from 'distributed-lock.locks'. To run the job by hand and learn "
+					+ "whether it is busy, use JobOperations.start.")
+				.formatted(LockedMethod.describe(method));
+		}
+		return ("%s is @Scheduled. Despite its lock, it may run on several instances, one after the "
+				+ "other, or fail because the lock is busy. To run it on one instance, write "
+				+ "@ScheduledLock instead of @DistributedLock. If other methods use that lock, take it "
+				+ "inside the job with LockOperations, and give the @ScheduledLock another name.")
+			.formatted(LockedMethod.describe(method));
 	}
 
 	/**

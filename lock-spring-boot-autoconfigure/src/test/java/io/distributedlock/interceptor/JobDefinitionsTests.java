@@ -3,10 +3,14 @@ package io.distributedlock.interceptor;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.ScheduledLock;
+import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.testsupport.OwnLog;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
 
@@ -38,6 +42,23 @@ class JobDefinitionsTests {
 		assertThat(StartWarnings.of(Report.class, ScheduledAnnotationBeanPostProcessor.class)).isEmpty();
 		assertThat(StartWarnings.of(Billing.class)).isEmpty();
 		assertThat(StartWarnings.of(Orders.class, Loop.class)).isEmpty();
+	}
+
+	@Test
+	void jobThatThrowsOnContentionIsNotToldToUseTheAnnotationThatItHas() {
+		try (OwnLog log = new OwnLog()) {
+			new ApplicationContextRunner()
+				.withConfiguration(AutoConfigurations.of(DistributedLockAutoConfiguration.class))
+				.withPropertyValues("distributed-lock.store=memory",
+						"distributed-lock.locks.report.on-contention=THROW")
+				.withBean(MonthlyReport.class)
+				.run((context) -> assertThat(log.warnings())
+					.filteredOn((line) -> line.contains("on-contention") || line.contains("Despite"))
+					.singleElement()
+					.asString()
+					.contains("MonthlyReport.send()", "on-contention=THROW", "Remove that", "JobOperations.start")
+					.doesNotContain("@DistributedLock"));
+		}
 	}
 
 	static class Unscheduled {
@@ -78,6 +99,15 @@ class JobDefinitionsTests {
 
 		@Scheduled(fixedRate = 1000)
 		@ScheduledLock(name = "report")
+		void send() {
+		}
+
+	}
+
+	static class MonthlyReport extends Report {
+
+		@Override
+		@Scheduled(cron = "@monthly")
 		void send() {
 		}
 

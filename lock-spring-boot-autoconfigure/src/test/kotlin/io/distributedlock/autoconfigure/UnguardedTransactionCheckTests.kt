@@ -36,6 +36,7 @@ import org.springframework.transaction.reactive.GenericReactiveTransaction
 import org.springframework.transaction.reactive.TransactionSynchronizationManager
 import reactor.core.publisher.Flux
 import reactor.core.publisher.Mono
+import java.util.concurrent.CompletableFuture
 import java.util.concurrent.atomic.AtomicBoolean
 
 /** Tests for [UnguardedTransactionCheck]. */
@@ -89,6 +90,20 @@ class UnguardedTransactionCheckTests {
 			.withBean("blocking", PlatformTransactionManager::class.java, { mock() }, { it.isPrimary = true })
 			.withBean(Reports::class.java)
 			.run { assertThat(warned(output)).containsExactly("twoLocks") }
+	}
+
+	@Test
+	fun futureGetsNoWarningIfAnyManagerIsBlocking(output: CapturedOutput) {
+		reactive
+			.withBean("blocking", PlatformTransactionManager::class.java, { mock() })
+			.withBean(CardPayments::class.java)
+			.withBean(Orders::class.java)
+			.run { assertThat(warned(output)).contains("flow").doesNotContain("pay") }
+	}
+
+	@Test
+	fun overridingMethodGetsOneWarning(output: CapturedOutput) {
+		reactive.withBean(CardPayments::class.java).run { assertThat(warned(output)).containsExactly("pay") }
 	}
 
 	@Test
@@ -189,6 +204,16 @@ class UnguardedTransactionCheckTests {
 
 		@DistributedLock(name = "report")
 		open fun noTransaction() = flowOf(1)
+	}
+
+	interface Payments {
+		fun pay(): CompletableFuture<Int>
+	}
+
+	open class CardPayments : Payments {
+		@DistributedLock(name = "payment")
+		@Transactional
+		override fun pay(): CompletableFuture<Int> = CompletableFuture.completedFuture(1)
 	}
 
 	open class Invalid {

@@ -8,6 +8,7 @@ import java.time.temporal.Temporal;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Date;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -76,7 +77,8 @@ public final class KeyCheck {
 	 */
 	private static final Pattern HASH_OF_ARGUMENTS = Pattern.compile(".*\\.(Objects|Arrays|ObjectUtils)\\..*[hH]ash.*");
 
-	private static final List<Class<?>> STABLE_HASH = List.of(String.class, Number.class, UUID.class, Temporal.class);
+	private static final List<Class<?>> STABLE_HASH = List.of(String.class, Number.class, UUID.class, Temporal.class,
+			Date.class);
 
 	private static final Pattern NAME = Pattern.compile("[\\w.-]+");
 
@@ -387,7 +389,8 @@ public final class KeyCheck {
 	 * @param ofElements whether an array is hashed by its elements
 	 */
 	private static boolean hashCanDiffer(ResolvableType type, boolean ofElements) {
-		boolean container = type.isArray() ? ofElements : Set.of(List.class, Set.class).contains(type.toClass());
+		boolean container = type.isArray() ? ofElements
+				: List.class.isAssignableFrom(type.toClass()) || Set.class.isAssignableFrom(type.toClass());
 		Class<?> hashed = (container ? elementOf(type) : type).resolve();
 		return hashed != null && STABLE_HASH.stream().noneMatch((stable) -> stable.isAssignableFrom(hashed))
 				&& !ClassUtils.isPrimitiveOrWrapper(hashed);

@@ -4,7 +4,13 @@ import java.lang.reflect.Method;
 import java.math.BigInteger;
 import java.time.DayOfWeek;
 import java.time.LocalDate;
+import java.util.ArrayList;
+import java.util.Date;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Queue;
+import java.util.Set;
+import java.util.SortedSet;
 import java.util.UUID;
 
 import io.distributedlock.testsupport.OwnLog;
@@ -28,7 +34,8 @@ class HashCodeKeyTests {
 			"{#request.hashCode(), #bare.hashCode()}", "T(java.util.Objects).hash(#text, #request)",
 			"T(java.util.Objects).hash(#text, #texts)", "T(java.util.Objects).hashCode(#texts)",
 			"T(java.util.Arrays).hashCode(#days)", "T(org.springframework.util.ObjectUtils).nullSafeHashCode(#bare)",
-			"T(System).identityHashCode(#text)", "T(System).identityHashCode(#text) % 16" })
+			"#item.days.hashCode()", "#item.queue.hashCode()", "T(System).identityHashCode(#text)",
+			"T(System).identityHashCode(#text) % 16" })
 	void hashCodeThatCanDifferGetsOneWarning(String key) {
 		assertThat(warningsOf(key)).singleElement()
 			.asString()
@@ -42,7 +49,8 @@ class HashCodeKeyTests {
 			"#request.day.name().hashCode()", "T(java.util.Objects).hash(#text, #item.id, 1)",
 			"T(java.util.Objects).hash(#texts)", "T(java.util.Arrays).hashCode(#texts)",
 			"T(Long).hashCode(#item.count)", "T(java.util.Objects).toString(#request.day)", "@digests.hash(#request)",
-			"#request.id" })
+			"#request.id", "#item.created.hashCode()", "#item.names.hashCode()", "#item.numbers.hashCode()",
+			"#item.tags.hashCode()", "T(java.util.Objects).hash(#item.created, #item.names)" })
 	void stableKeyGetsNoWarning(String key) {
 		assertThat(warningsOf(key)).isEmpty();
 	}
@@ -66,7 +74,12 @@ class HashCodeKeyTests {
 	record Request(String id, DayOfWeek day) {
 	}
 
-	record Item(UUID id, long count, BigInteger price, LocalDate date, List<String> parts) {
+	record Item(UUID id, long count, BigInteger price, LocalDate date, List<String> parts, Date created,
+			ArrayList<String> names, SortedSet<Long> numbers, Tags tags, EnumSet<DayOfWeek> days, Queue<String> queue) {
+	}
+
+	interface Tags extends Set<String> {
+
 	}
 
 	static class Bare {
