@@ -77,7 +77,7 @@ public final class JobStarter implements JobOperations, AopInfrastructureBean {
 			return CompletableFuture.failedFuture(new LockClosedException(name));
 		}
 		StartRequest request = createRequest(name, tasks);
-		StartRequest first = this.requests.merge(name, request, (last, added) -> last.isUndecided() ? last : added);
+		StartRequest first = this.requests.merge(name, request, (last, added) -> last.isOpen() ? last : added);
 		return request.equals(first) ? request.send()
 				: CompletableFuture.failedFuture(request.busy("an earlier request is about to start it", null));
 	}

@@ -164,25 +164,33 @@ final class StartRequest {
 	 */
 	void check(OwedRuns runs, @Nullable Duration minHold) {
 		estimateRequestTime(runs.now());
+		String obstacle = obstacle(runs, minHold);
+		if (obstacle != null) {
+			LockNotAcquiredException refusal = busy(obstacle, null);
+			fail(refusal);
+			throw refusal;
+		}
+	}
+
+	private @Nullable String obstacle(OwedRuns runs, @Nullable Duration minHold) {
 		// A short run may even have ended before the first reading
 		if (!runs.record().text(JobRecord.OWNER).equals(this.previousOwner)
 				|| (runs.lastStart() > this.requestTime && runs.lastStart() <= runs.now())) {
-			throw busy("another run has begun since the request", null);
+			return "another run has begun since the request";
 		}
 		if (this.firing.kind() != Kind.CRON) {
-			return;
+			return null;
 		}
 		// A success would count for the next due time, and a minHold would shut that out
 		long now = Math.max(runs.now(), this.firing.localTime());
 		if (now >= this.nextCron || runs.hasBegun(this.nextCron)) {
-			throw busy("its next due time has come, here or by the clock of the store or another instance", null);
+			return "its next due time has come, here or by the clock of the store or another instance";
 		}
 		if (minHold != null && now + minHold.toMillis() >= this.nextCron) {
-			throw busy("its next due time would fall into the minHold of this run", null);
+			return "its next due time would fall into the minHold of this run";
 		}
-		if (this.firing.due() > runs.now() + DueTimeClaims.FAR && !runs.hasBegun(this.firing.due())) {
-			throw busy("the clock of this instance is ahead of the store, where that time has not come", null);
-		}
+		return (this.firing.due() > runs.now() + DueTimeClaims.FAR && !runs.hasBegun(this.firing.due()))
+				? "the clock of this instance is ahead of the store, where that time has not come" : null;
 	}
 
 	/**
@@ -213,8 +221,13 @@ final class StartRequest {
 	 * @return a reason that skips the method, even with {@code PROCEED_UNLOCKED}
 	 */
 	LockException refused(LockException reason) {
+		if (reason instanceof LockNotAcquiredException held) {
+			// The engine's message would advise a longer wait time
+			fail(busy("the lock '%s' is busy".formatted(LockException.printable(held.getKey())), held.getHolder()));
+			return held;
+		}
 		fail(reason);
-		return (reason instanceof LockNotAcquiredException) ? reason : busy("the request has failed", null);
+		return busy("the request has failed", null);
 	}
 
 	/**
@@ -222,16 +235,19 @@ final class StartRequest {
 	 * @param holder the owner ID in the lock that the skipped run has found
 	 */
 	void checkSkipped(Firing skipped, @Nullable String holder) {
-		if (holder != null && holder.equals(this.owner)) {
+		if (holder != null && holder.equals(this.owner) && !Objects.equals(skipped.dueTime(), this.firing.dueTime())) {
 			this.owner = null;
 			logger.warn(("Job '%s' skips its due time %s on this instance, because the run that was started on request "
-					+ "for %s still has the lock. If no other instance makes up for it, call JobOperations.start again "
-					+ "after that run.")
+					+ "for %s still has the lock. If no other instance makes up for it, and the work cannot wait, "
+					+ "call JobOperations.start again after that run.")
 				.formatted(this.name, skipped.dueTime(), this.firing.dueTime()));
 		}
 	}
 
-	private boolean isOpen() {
+	/**
+	 * Return whether the request is undecided, after failing it if it is too late.
+	 */
+	boolean isOpen() {
 		if (this.jobs.shutdown().refusesStarts()) {
 			fail(new LockClosedException(this.name));
 		}
@@ -240,10 +256,6 @@ final class StartRequest {
 					"it has not begun within %d s. Its scheduler or executor is busy, or an aspect has skipped it"
 						.formatted(LIMIT.toSeconds()))));
 		}
-		return isUndecided();
-	}
-
-	boolean isUndecided() {
 		// The caller may complete the future itself, as with orTimeout
 		return !this.decided.get() && !this.answer.isDone();
 	}

@@ -5,9 +5,11 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.LockLease;
+import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ScheduledLock;
@@ -130,6 +132,38 @@ public abstract class AbstractJobsContract {
 		this.a.getBean(Work.class).byHand();
 		fire(this.a, "byHand");
 		assertThat(this.runs).hasValue(3);
+	}
+
+	@Test
+	void twoRequestsStartOneRunAndALaterOneRepeatsIt() {
+		CompletableFuture<Instant> first = requestStart(this.a);
+		CompletableFuture<Instant> second = requestStart(this.b);
+		executeRequest(this.a);
+		executeRequest(this.b);
+		assertThat(first).succeedsWithin(Duration.ofMinutes(1)).isEqualTo(StartedRunsTests.lastLeapDay());
+		assertThat(second).failsWithin(Duration.ofMinutes(1))
+			.withThrowableThat()
+			.withCauseInstanceOf(LockNotAcquiredException.class);
+		assertThat(this.runs).hasValue(1);
+		// Despite the idle lock
+		CompletableFuture<Instant> later = requestStart(this.b);
+		executeRequest(this.b);
+		assertThat(later).succeedsWithin(Duration.ofMinutes(1));
+		assertThat(this.runs).hasValue(2);
+		assertThat(JobApplication.status(this.a, "started").outcome()).isEqualTo("succeeded");
+	}
+
+	private static CompletableFuture<Instant> requestStart(ApplicationContext instance) {
+		List<ManualScheduler.Entry> tasks = instance.getBean(ManualScheduler.class).entries;
+		int before = tasks.size();
+		CompletableFuture<Instant> answer = instance.getBean(JobOperations.class).start("started");
+		await().atMost(Duration.ofMinutes(1)).pollInterval(Duration.ofMillis(5)).until(() -> tasks.size() > before);
+		return answer;
+	}
+
+	private static void executeRequest(ApplicationContext instance) {
+		List<ManualScheduler.Entry> tasks = instance.getBean(ManualScheduler.class).entries;
+		tasks.remove(tasks.size() - 1).fire();
 	}
 
 	@Test
@@ -392,6 +426,12 @@ public abstract class AbstractJobsContract {
 		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
 		@ScheduledLock(name = "byHand")
 		void byHand() {
+			this.body.run();
+		}
+
+		@Scheduled(cron = StartedRunsTests.LEAP_DAY, zone = "UTC")
+		@ScheduledLock(name = "started")
+		void started() {
 			this.body.run();
 		}
 

@@ -34,10 +34,12 @@ import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.support.CronTrigger;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.awaitility.Awaitility.await;
 
 /**
- * Three instances with skewed clocks, late schedulers, long runs and crashes, in
- * simulated time. The triggers, the steps of a run, the engine and the store are the real
+ * Three instances with skewed clocks, late schedulers, long runs, crashes and requests to
+ * start the job, in simulated time. The triggers, the steps of a run, the engine and the store are the real
  * ones. The system property {@code jobs.seed} chooses another seed than 1.
  */
 @Tag("full")
@@ -59,7 +61,7 @@ class JobSimulationIntegrationTests {
 	private final PriorityQueue<Event> events = new PriorityQueue<>(Comparator.comparingLong(Event::time));
 
 	// Daylight saving time ends on the next day
-	private long now = Instant.parse("2026-10-24T00:00:00Z").toEpochMilli();
+	private volatile long now = Instant.parse("2026-10-24T00:00:00Z").toEpochMilli();
 
 	private final LockStore memory = TimedMemoryLocks.create(this::nanoTime);
 
@@ -70,8 +72,11 @@ class JobSimulationIntegrationTests {
 					? "simulated" : method.invoke(this.memory, arguments)),
 			LockSettings.defaults());
 
-	private final JobRegistry jobs = new JobRegistry(() -> this.locks, () -> Duration.ofMinutes(1), () -> Duration.ZERO,
-			this::nanoTime);
+	private final List<Instance> instances = new ArrayList<>();
+
+	private final List<CompletableFuture<Instant>> requests = new ArrayList<>();
+
+	private final List<Instant> started = new ArrayList<>();
 
 	private final List<Instant> ran = new ArrayList<>();
 
@@ -90,6 +95,7 @@ class JobSimulationIntegrationTests {
 		assertThat(this.firedWhileIdle.size()).isGreaterThan(10_000);
 		assertThat(this.ran.size() - Set.copyOf(this.ran).size()).as("repeated runs").isZero();
 		this.ran.forEach(this.firedWhileIdle::remove);
+		this.started.forEach(this.firedWhileIdle::remove);
 		assertThat(this.firedWhileIdle).as("left out").isEmpty();
 	}
 
@@ -108,12 +114,35 @@ class JobSimulationIntegrationTests {
 			new Instance(job, delay).plan();
 		}
 		long end = this.now + periods * PERIOD;
+		after(0, () -> requestStarts(end - 20 * PERIOD));
 		while (this.now < end) {
 			Event event = this.events.remove();
 			this.now = event.time();
 			event.action().run();
 		}
 		assertThat(this.crashes).isGreaterThan(periods / 200);
+		assertThat(CompletableFuture.allOf(this.requests.toArray(CompletableFuture[]::new)).exceptionally((ex) -> null))
+			.succeedsWithin(Duration.ofMinutes(1));
+		assertThat(this.requests.stream().filter((answer) -> !answer.isCompletedExceptionally()))
+			.map(CompletableFuture::join)
+			.hasSizeBetween(periods / 200, this.requests.size() - periods / 200)
+			.containsExactlyInAnyOrderElementsOf(this.started);
+	}
+
+	/**
+	 * Ask one or more instances at once to start the job, and do so again later.
+	 */
+	private void requestStarts(long end) {
+		int[] runs = { 0 };
+		for (Instance instance : this.instances) {
+			if (this.random.nextBoolean()) {
+				instance.request(() -> assertThat(++runs[0]).as("runs for simultaneous requests").isOne());
+			}
+		}
+		long pause = 1 + this.random.nextLong(40 * PERIOD);
+		if (this.now + pause < end) {
+			after(pause, () -> requestStarts(end));
+		}
 	}
 
 	private long nanoTime() {
@@ -143,24 +172,75 @@ class JobSimulationIntegrationTests {
 
 		private final boolean delay;
 
+		private final JobRegistry jobs = new JobRegistry(() -> this.world.locks, () -> Duration.ofMinutes(1),
+				() -> Duration.ZERO, this.world::nanoTime);
+
+		private final ManualScheduler manual = new ManualScheduler(
+				() -> Instant.ofEpochMilli(this.world.now + this.skew));
+
 		private final ManualScheduler.Entry entry;
+
+		/**
+		 * Is told if the request that is being executed starts a run.
+		 */
+		private Runnable onStart;
 
 		Instance(JobDefinition job, boolean delay) {
 			this.job = job;
 			this.delay = delay;
-			ManualScheduler manual = new ManualScheduler(() -> Instant.ofEpochMilli(this.world.now + this.skew));
+			this.jobs.add(job, Instance.class, SPEC, false);
+			KeyHistory history = this.jobs.history("job").ofKey("job");
 			TaskCode code = TaskCode.of(this::fire);
 			if (delay) {
-				PlannedTask task = new PeriodicTask(code, manual, new Task(Kind.DELAY, 0, PERIOD), Duration.ZERO,
+				PlannedTask task = new PeriodicTask(code, this.manual, new Task(Kind.DELAY, 0, PERIOD), Duration.ZERO,
 						this.world::nanoTime);
-				manual.scheduleWithFixedDelay(task.wrapped(), Instant.EPOCH, Duration.ofMillis(PERIOD));
+				history.addOwn(task);
+				this.manual.scheduleWithFixedDelay(task.wrapped(), Instant.EPOCH, Duration.ofMillis(PERIOD));
 			}
 			else {
-				TriggeredTask task = new TriggeredTask(code, manual,
+				TriggeredTask task = new TriggeredTask(code, this.manual,
 						new CronTrigger("0 * * * * *", ZoneId.of("Europe/Vienna")), this.world::nanoTime);
-				manual.schedule(task.wrapped(), task.trigger());
+				history.addOwn(task);
+				this.manual.schedule(task.wrapped(), task.trigger());
 			}
-			this.entry = manual.entries.get(0);
+			this.entry = this.manual.entries.get(0);
+			this.world.instances.add(this);
+		}
+
+		void request(Runnable onStart) {
+			CompletableFuture<Instant> answer = this.jobs.starter().start("job");
+			this.world.requests.add(answer);
+			await().pollInSameThread()
+				.pollDelay(Duration.ZERO)
+				.pollInterval(Duration.ofMillis(1))
+				.atMost(Duration.ofMinutes(1))
+				.until(() -> answer.isDone() || this.manual.entries.size() > 1);
+			if (this.manual.entries.size() > 1) {
+				Runnable task = this.manual.entries.remove(1).task;
+				after(mostlyShort(PERIOD), () -> {
+					this.onStart = onStart;
+					task.run();
+				});
+			}
+			if (this.world.random.nextInt(10) == 0) {
+				after(this.world.random.nextInt(50), () -> answer.cancel(false));
+			}
+		}
+
+		private void startOnRequest(JobRun run, Runnable onStart) {
+			Optional<LockLease> lease = this.world.locks.tryAcquire(SPEC);
+			lease.ifPresent(LockLease::detach);
+			if (lease.isPresent() && succeeds(run, run.claim(List.of(lease.get())))) {
+				assertThat(this.world.busy).as("another run").isFalse();
+				this.world.busy = true;
+				this.world.started.add(run.firing().dueTime());
+				onStart.run();
+				after(mostlyShort(3 * PERIOD), () -> finish(run, lease.get()));
+			}
+			else {
+				lease.ifPresentOrElse(LockLease::release, () -> succeeds(run,
+						CompletableFuture.failedFuture(new LockNotAcquiredException("job", Duration.ZERO, null))));
+			}
 		}
 
 		void plan() {
@@ -169,21 +249,32 @@ class JobSimulationIntegrationTests {
 		}
 
 		private void fire() {
-			JobRun run = this.world.jobs.begin(this.job, SPEC, Firing.current(null), OnStoreFailure.THROW, true);
+			JobRun run = this.jobs.begin(this.job, SPEC, Firing.current(null), OnStoreFailure.THROW, true);
+			if (run.firing().request() != null) {
+				Runnable onStart = this.onStart;
+				if (succeeds(run, run.prepare())) {
+					after(this.world.random.nextInt(20), () -> startOnRequest(run, onStart));
+				}
+				return;
+			}
 			boolean idle = !this.world.busy;
-			int runs = this.world.ran.size();
-			if (succeeds(run.prepare())) {
-				after(this.world.random.nextInt(20), () -> acquire(run, idle && runs == this.world.ran.size()));
+			int runs = runs();
+			if (succeeds(run, run.prepare())) {
+				after(this.world.random.nextInt(20), () -> acquire(run, idle && runs == runs()));
 			}
 			else {
 				decided(idle, false);
 			}
 		}
 
+		private int runs() {
+			return this.world.ran.size() + this.world.started.size();
+		}
+
 		private void acquire(JobRun run, boolean idle) {
 			Optional<LockLease> lease = this.world.locks.tryAcquire(SPEC);
 			lease.ifPresent(LockLease::detach);
-			boolean claimed = lease.isPresent() && succeeds(run.claim(List.of(lease.get())));
+			boolean claimed = lease.isPresent() && succeeds(run, run.claim(List.of(lease.get())));
 			decided(idle, claimed);
 			if (claimed) {
 				assertThat(this.world.busy).as("another run").isFalse();
@@ -212,6 +303,7 @@ class JobSimulationIntegrationTests {
 		private void end(JobRun run, LockLease lease) {
 			if (this.world.random.nextInt(50) == 0) {
 				this.world.crashes++;
+				this.world.instances.remove(this);
 				after(TTL, () -> {
 					lease.release();
 					this.world.busy = false;
@@ -219,21 +311,26 @@ class JobSimulationIntegrationTests {
 				after(mostlyShort(5 * PERIOD), () -> new Instance(this.job, this.delay).plan());
 				return;
 			}
-			run.finish(null).join();
-			lease.release();
-			run.released().join();
-			this.world.busy = false;
+			finish(run, lease);
 			this.world.lastEnd = this.world.now;
 			this.entry.planNext();
 			plan();
 		}
 
-		private boolean succeeds(CompletableFuture<?> step) {
+		private void finish(JobRun run, LockLease lease) {
+			run.finish(null).join();
+			lease.release();
+			run.released().join();
+			this.world.busy = false;
+		}
+
+		private boolean succeeds(JobRun run, CompletableFuture<?> step) {
 			try {
 				JobRegistry.await(step);
 				return true;
 			}
 			catch (LockNotAcquiredException ex) {
+				assertThatNoException().isThrownBy(() -> run.refused(ex));
 				return false;
 			}
 		}

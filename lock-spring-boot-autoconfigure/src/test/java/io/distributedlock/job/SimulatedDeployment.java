@@ -35,6 +35,10 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 
 	volatile boolean recordLost;
 
+	volatile Runnable beforeNextRead;
+
+	volatile Runnable beforeNextWrite;
+
 	private final List<Instance> instances = new ArrayList<>();
 
 	private volatile int minute = -1;
@@ -90,6 +94,11 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 	@Override
 	public CompletionStage<Snapshot> read(String key) {
 		this.reads.incrementAndGet();
+		Runnable hook = this.beforeNextRead;
+		if (hook != null) {
+			this.beforeNextRead = null;
+			hook.run();
+		}
 		if (this.down) {
 			return CompletableFuture.failedFuture(new LockStoreException("The store is down", null));
 		}
@@ -100,6 +109,11 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 
 	@Override
 	public CompletionStage<Boolean> write(String key, String owner, long version, String text, Duration ttl) {
+		Runnable hook = this.beforeNextWrite;
+		if (hook != null) {
+			this.beforeNextWrite = null;
+			hook.run();
+		}
 		return this.memory.jobRecords().write(key, owner, version, text, ttl);
 	}
 

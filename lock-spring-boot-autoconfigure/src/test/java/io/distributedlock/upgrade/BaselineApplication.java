@@ -124,9 +124,18 @@ public class BaselineApplication {
 			case "hold" -> lockKey(arguments[0], arguments[1], arguments[2], this::pause);
 			case "try" -> lockKey(arguments[0], arguments[1], arguments[2], LockLease::ensureCurrent);
 			case "run-jobs" -> this.context.getBean(LateScheduler.class).runUntil(Instant.parse(arguments[0]));
+			case "start-job" -> startJob(arguments[0]);
 			case "stop" -> stop();
 			default -> throw new IllegalArgumentException(command);
 		}
+	}
+
+	/**
+	 * By reflection, because this class must compile against every release.
+	 */
+	private void startJob(String name) throws Exception {
+		Class<?> type = Class.forName("io.distributedlock.job.JobOperations");
+		((CompletableFuture<?>) type.getMethod("start", String.class).invoke(bean(type), name)).join();
 	}
 
 	private void start(String[] properties) {

@@ -175,6 +175,21 @@ class RollingUpgradeIntegrationTests {
 	}
 
 	@Test
+	void startedRunRepeatsThatOfTheOldVersionAndAppearsInItsEndpoint() throws Exception {
+		assumeThat(release.hasJobRecords()).as("the release has job records").isTrue();
+		String afterDueTime = deployment.startJobs("redis").toString();
+		deployment.tell("old", "run-jobs", afterDueTime);
+		deployment.tell("new", "run-jobs", afterDueTime);
+		String scheduledRun = deployment.lastRun("old", "daily-cron");
+		deployment.tell("new", "start-job", "daily-cron");
+		await("the started run in the old endpoint", () -> {
+			String lastRun = deployment.lastRun("old", "daily-cron");
+			return lastRun.contains("outcome=succeeded") && !lastRun.equals(scheduledRun);
+		});
+		assertThat(runsOf("daily-cron")).containsExactly("old", "new");
+	}
+
+	@Test
 	void jobRecordsKeepAllTheirFields() throws Exception {
 		assumeThat(release.hasJobRecords()).as("the release has job records").isTrue();
 		Set<String> oldFields = fieldsWrittenBy("old");

@@ -7,8 +7,10 @@ import io.distributedlock.testsupport.OwnLog
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
+import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.launch
+import kotlinx.coroutines.reactor.ReactorContext
 import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.awaitility.Awaitility.await
@@ -20,6 +22,7 @@ import org.springframework.boot.test.system.CapturedOutput
 import org.springframework.boot.test.system.OutputCaptureExtension
 import org.springframework.scheduling.annotation.Scheduled
 import java.time.Duration
+import java.time.Instant
 import java.time.InstantSource
 import java.util.concurrent.atomic.AtomicInteger
 import java.util.concurrent.atomic.AtomicLong
@@ -97,12 +100,34 @@ class SuspendingJobTests {
 		}
 	}
 
+	@Test
+	fun startedRunGetsItsDueTime() {
+		JobApplication.start({ it.registerBean(StartedWork::class.java) }, "distributed-lock.store=memory").use { context ->
+			val due = context.getBean(JobOperations::class.java).start("job").join()
+			assertThat(due).isEqualTo(StartedRunsTests.lastLeapDay())
+			assertThat(runBlocking { context.getBean(StartedWork::class.java).dueTime.await() }).isEqualTo(due)
+		}
+	}
+
 	private fun start() = JobApplication.start({ context ->
 		JobApplication.setClock(context) { System.nanoTime() + ahead.get() }
 		context.beanFactory.registerSingleton("store", store)
 		context.beanFactory.registerSingleton("taskScheduler", ManualScheduler(InstantSource.system()))
 		context.registerBean("work", Work::class.java, Supplier { Work(runs, begun) })
 	})
+
+	open class StartedWork {
+
+		open val dueTime = CompletableDeferred<Instant>()
+
+		@Scheduled(cron = StartedRunsTests.LEAP_DAY, zone = "UTC")
+		@ScheduledLock(name = "job")
+		open suspend fun run() {
+			delay(1)
+			dueTime.complete(currentCoroutineContext()[ReactorContext]!!.context.get(DueTime.CONTEXT_KEY))
+		}
+
+	}
 
 	open class RetriedWork(private val runs: AtomicInteger) {
 

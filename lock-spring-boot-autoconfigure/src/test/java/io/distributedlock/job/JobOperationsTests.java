@@ -1,0 +1,562 @@
+package io.distributedlock.job;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeoutException;
+
+import io.distributedlock.DistributedLock;
+import io.distributedlock.LockClosedException;
+import io.distributedlock.LockLease;
+import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreException;
+import io.distributedlock.ScheduledLock;
+import io.distributedlock.job.SimulatedDeployment.Instance;
+import io.distributedlock.job.SimulatedDeployment.PlannedFailure;
+import io.distributedlock.testsupport.OwnLog;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.scheduling.annotation.Scheduled;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.awaitility.Awaitility.await;
+import static org.mockito.Mockito.mock;
+
+/**
+ * Tests for {@link JobOperations} and {@link ManualCalls}. Times are minutes after the
+ * first due time.
+ */
+@Timeout(120)
+@Tag("boot-neutral")
+class JobOperationsTests {
+
+	private static final int DAY = 24 * 60;
+
+	private static final Instant SIX = SimulatedDeployment.SIX;
+
+	private static final Duration PATIENCE = Duration.ofMinutes(1);
+
+	private static final Runnable FAILS = () -> {
+		throw new PlannedFailure();
+	};
+
+	@AutoClose
+	private final SimulatedDeployment world = new SimulatedDeployment();
+
+	@AutoClose
+	private final OwnLog log = new OwnLog();
+
+	/**
+	 * What the next runs do. All later ones succeed at once.
+	 */
+	private final Queue<Runnable> script = new ArrayDeque<>();
+
+	private final List<Instant> dueTimes = new ArrayList<>();
+
+	private final List<Integer> starts = new ArrayList<>();
+
+	@ParameterizedTest
+	@ValueSource(strings = { "retry-for=0", "retry-for=6h" })
+	void startRepairsAFailedRunForItsDueTime(String setting) {
+		Instance instance = add(setting);
+		this.script.add(FAILS);
+		this.world.until(0);
+		this.world.skipTo(200);
+		assertThat(start(instance)).succeedsWithin(PATIENCE).isEqualTo(SIX);
+		this.world.until(400);
+		assertThat(this.dueTimes).containsExactly(SIX, SIX);
+		assertThat(operations(instance).statuses()).extracting(JobStatus::outcome).containsExactly("succeeded");
+		assertThat(instance.jobs().summaries().get(0).failing()).isFalse();
+		assertThat(this.log.warnings()).isEmpty();
+		assertThat(this.log.messages()).noneMatch((line) -> line.contains("is retried for"))
+			.containsOnlyOnce("Job 'job' is started on request for its due time 2026-12-01T06:00:00Z");
+	}
+
+	@Test
+	void startClaimsAMissedDueTimeAndEndsTheOverdueAlert() {
+		Instance instance = add();
+		add();
+		this.world.skipTo(30);
+		assertThat(operations(instance).statuses().get(0).overdueMillis()).isPositive();
+		CompletableFuture<Instant> answer = request(instance);
+		instance.scheduler.entries.get(1).fire();
+		instance.scheduler.entries.get(1).complete(null);
+		assertThat(answer).succeedsWithin(PATIENCE).isEqualTo(SIX);
+		assertThat(operations(instance).statuses().get(0).overdueMillis()).isZero();
+		this.world.until(31);
+		assertThat(this.dueTimes).as("after the late firings").containsExactly(SIX);
+	}
+
+	@Test
+	void startRepeatsASuccessAndLeavesTheNextRunAlone() {
+		Instance instance = add("second-cron=0 10 6 * * *");
+		this.world.until(9);
+		assertThat(start(instance)).succeedsWithin(PATIENCE).isEqualTo(SIX);
+		this.world.until(11);
+		assertThat(start(instance)).succeedsWithin(PATIENCE).isEqualTo(minute(10));
+		assertThat(this.dueTimes).containsExactly(SIX, SIX, minute(10), minute(10));
+	}
+
+	@Test
+	void failedStartLeavesTheRetriesGoing() {
+		Instance instance = add("retry-for=6h");
+		this.script.addAll(List.of(FAILS, FAILS));
+		this.world.until(0);
+		assertThat(start(instance)).succeedsWithin(PATIENCE);
+		this.world.until(10);
+		assertThat(this.dueTimes).containsExactly(SIX, SIX, SIX);
+	}
+
+	@Test
+	void fixedRateGetsTheTimeOfTheRequestAndKeepsItsSchedule() {
+		Instance a = add(Hourly.class);
+		this.world.until(20);
+		Instance b = add(Hourly.class);
+		this.world.until(30);
+		Instant before = Instant.now();
+		Instant due = start(b).join();
+		assertThat(due).isBetween(before, Instant.now());
+		assertThat(this.dueTimes).hasSize(2).endsWith(due);
+		this.world.until(125);
+		assertThat(this.starts).containsExactly(0, 30, 59, 119);
+		assertThat(operations(a).statuses().get(0).nextDue()).isBetween(minute(179), minute(180));
+	}
+
+	@Test
+	void dueTimeFollowsARefreshedCron() {
+		Instance instance = add("cron=0 0 5 * * *");
+		this.world.skipTo(60);
+		CompletableFuture<Instant> beforeRefresh = request(instance);
+		TestPropertyValues.of("cron=0 30 6 * * *").applyTo(instance.context);
+		String name = instance.context.getBeanNamesForType(Work.class)[0];
+		instance.context.getDefaultListableBeanFactory().destroySingleton(name);
+		instance.scheduler.entries.get(0).cancel(false);
+		instance.context.getBean(name);
+		instance.act();
+		assertFails(beforeRefresh, IllegalStateException.class, "its task was cancelled");
+		assertThat(start(instance)).succeedsWithin(PATIENCE).isEqualTo(minute(30));
+		assertThat(this.dueTimes).containsExactly(minute(30));
+	}
+
+	@Test
+	void dueTimeFollowsTheTimeZoneOfTheScheduler() {
+		Instance instance = register(this.world.add("job-zone=", "cron=0 17 11 * * *"), Work.class);
+		instance.scheduler.setClock(instance.scheduler.getClock().withZone(ZoneOffset.ofHoursMinutes(5, 17)));
+		instance.context.refresh();
+		this.world.until(3);
+		assertThat(start(instance)).succeedsWithin(PATIENCE).isEqualTo(SIX);
+		assertThat(this.dueTimes).containsExactly(SIX, SIX);
+	}
+
+	@Test
+	void runningJobIsBusyEverywhereAndOnItsOwnInstanceEvenWithoutItsLock() {
+		Instance a = add();
+		Instance b = add();
+		this.script.add(() -> {
+			assertBusy(request(b), "it is running.");
+			this.world.expireLock();
+			assertBusy(request(a), "it is running on this instance");
+		});
+		a.context.getBean(Work.class).run();
+		assertThat(this.script).isEmpty();
+	}
+
+	@Test
+	void minHoldRefusesAStartAndMustNotShutOutTheNextRun() {
+		Instance instance = add("distributed-lock.locks.job.min-hold=10m");
+		this.world.until(5);
+		assertBusy(start(instance), "as during minHold");
+		this.world.skipTo(DAY - 10);
+		assertBusy(start(instance), "would fall into the minHold");
+		this.world.until(DAY);
+		assertThat(this.dueTimes).containsExactly(SIX, minute(DAY));
+	}
+
+	@Test
+	void simultaneousRequestsGiveOneRun() {
+		Instance a = add();
+		Instance b = add();
+		this.world.until(5);
+		CompletableFuture<Instant> first = request(a);
+		CompletableFuture<Instant> second = request(b);
+		assertBusy(request(a), "an earlier request");
+		a.act();
+		b.act();
+		assertThat(first).succeedsWithin(PATIENCE);
+		assertBusy(second, "another run has begun since the request");
+		assertThat(this.dueTimes).containsExactly(SIX, SIX);
+	}
+
+	@Test
+	void lockThatIsTakenWhileTheRequestWaitsRefusesIt() {
+		Instance instance = add();
+		CompletableFuture<Instant> answer = request(instance);
+		try (LockLease ignored = add().context.getBean(LockOperations.class).acquire(LockSpec.of("job"))) {
+			instance.act();
+		}
+		assertBusy(answer, "the lock 'job' is busy");
+		assertThat(this.dueTimes).isEmpty();
+		assertThat(this.log.messages()).noneMatch((line) -> line.contains("skips a manual"));
+	}
+
+	@Test
+	void runThatEndsBeforeTheRequestReachesTheStoreRefusesIt() {
+		Instance a = add();
+		Instance b = add();
+		this.world.until(5);
+		this.world.beforeNextRead = () -> {
+			this.world.skipSeconds(1);
+			assertThat(start(a)).succeedsWithin(PATIENCE);
+		};
+		assertBusy(start(b), "another run has begun since the request");
+		assertThat(this.dueTimes).containsExactly(SIX, SIX);
+	}
+
+	@Test
+	void clockThatIsBehindStartsNothingForTheFormerDueTime() {
+		Instance instance = add();
+		instance.skew = Duration.ofMinutes(-10);
+		this.world.until(5);
+		assertBusy(start(instance), "its next due time has come");
+		assertThat(this.dueTimes).isEmpty();
+	}
+
+	@Test
+	void nextDueTimeThatAnotherClockHasReachedRefusesAStart() {
+		Instance ahead = add();
+		ahead.skew = Duration.ofMinutes(1);
+		Instance instance = add();
+		ahead.act();
+		assertBusy(start(instance), "its next due time has come");
+		assertThat(this.dueTimes).containsExactly(SIX);
+	}
+
+	@Test
+	void clockThatIsFarAheadStartsNothingForAFutureDueTime() {
+		Instance instance = register(this.world.add(), Work.class);
+		instance.skew = Duration.ofHours(25);
+		instance.context.refresh();
+		assertBusy(start(instance), "the clock of this instance is ahead");
+		assertThat(this.dueTimes).isEmpty();
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "THROW", "SKIP", "PROCEED_UNLOCKED" })
+	void storeThatFailsAtAnyStepStartsNothing(String onStoreFailure) {
+		Instance instance = add("distributed-lock.locks.job.on-store-failure=" + onStoreFailure);
+		CompletableFuture<Instant> planned = request(instance);
+		this.world.down = true;
+		instance.act();
+		assertFails(planned, LockStoreException.class, "The store is down");
+		assertFails(start(instance), LockStoreException.class, "The store is down");
+		this.world.down = false;
+		this.world.beforeNextWrite = () -> {
+			throw new LockStoreException("The store is full", null);
+		};
+		assertFails(start(instance), LockStoreException.class, "The store is full");
+		assertThat(this.dueTimes).isEmpty();
+	}
+
+	@Test
+	void requestThatTimesOutNeverRuns() {
+		Instance instance = add();
+		this.world.until(0);
+		CompletableFuture<Instant> answer = request(instance);
+		this.world.skipTo(1);
+		assertFails(answer, TimeoutException.class, "has not begun within 30 s");
+		this.world.until(2);
+		assertThat(this.dueTimes).containsExactly(SIX);
+	}
+
+	@Test
+	void shutdownFailsOpenAndLaterRequests() {
+		Instance instance = add();
+		JobOperations operations = operations(instance);
+		CompletableFuture<Instant> answer = request(instance);
+		instance.context.close();
+		assertFails(answer, LockClosedException.class, "'job'");
+		assertFails(operations.start("job"), LockClosedException.class, "'job'");
+		instance.scheduler.entries.get(1).fire();
+		assertThat(this.dueTimes).isEmpty();
+	}
+
+	@Test
+	void cancellationWithdrawsARequestUntilItsClaimIsSent() {
+		Instance instance = add();
+		CompletableFuture<Instant> queued = request(instance);
+		assertThat(queued.cancel(false)).isTrue();
+		instance.act();
+		CompletableFuture<Instant> executing = request(instance);
+		this.world.beforeNextRead = () -> executing.cancel(false);
+		instance.act();
+		assertThat(executing).isCancelled();
+		assertThat(this.dueTimes).isEmpty();
+		assertThat(operations(instance).statuses().get(0).outcome()).isEqualTo("none");
+		CompletableFuture<Instant> claiming = request(instance);
+		this.world.beforeNextWrite = () -> assertThat(claiming.cancel(false)).isFalse();
+		instance.act();
+		assertThat(claiming).succeedsWithin(PATIENCE);
+		assertThat(this.dueTimes).hasSize(1);
+	}
+
+	@Test
+	void rejectionOfTheSchedulerFailsTheRequest() {
+		Instance instance = add();
+		instance.scheduler.failure = new RejectedExecutionException("full");
+		assertFails(request(instance), RejectedExecutionException.class, "full");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "0, 1", "6h, 0" })
+	void startedRunThatCostsTheNextOneIsReported(String retryFor, int warnings) {
+		Instance instance = add("retry-for=" + retryFor, "second-cron=0 10 6 * * *");
+		this.world.until(9);
+		this.script.add(() -> {
+			this.world.skipTo(10);
+			instance.scheduler.entries.stream()
+				.filter((entry) -> minute(10).equals(entry.due))
+				.forEach((entry) -> CompletableFuture.runAsync(entry::fire).join());
+		});
+		start(instance);
+		this.world.until(20);
+		assertThat(this.dueTimes.contains(minute(10))).isEqualTo(warnings == 0);
+		assertThat(this.log.warnings()).hasSize(warnings)
+			.allMatch((line) -> line.contains("Job 'job' skips its due time 2026-12-01T06:10:00Z"));
+	}
+
+	@Test
+	void startedRunThatOnlyDelaysTheNextOneIsNotReported() {
+		Instance instance = add("second-cron=0 10 6 * * *");
+		add("second-cron=0 10 6 * * *");
+		this.world.until(9);
+		this.script.add(() -> this.world.until(11));
+		start(instance);
+		this.world.until(12);
+		assertThat(this.dueTimes).containsExactly(SIX, SIX, minute(10));
+		assertThat(this.log.warnings()).isEmpty();
+	}
+
+	@Test
+	void jobThatCannotBeStartedIsNamedWithTheCauseAndTheRemedy() {
+		Instance instance = register(this.world.add("cron=-", "distributed-lock.locks.disabled.enabled=false"), Work.class);
+		instance.context.registerBean(Unstartable.class);
+		instance.context.refresh();
+		assertInvalid(instance, "typo", "no such job. Pass a name");
+		assertInvalid(instance, "job", "no repeating schedule of its method. Start it");
+		assertInvalid(instance, "once", "no repeating schedule of its method. Start it");
+		assertInvalid(instance, "keyed", "it has a key. Call its method");
+		assertInvalid(instance, "keyed::acme", "it has a key. Call its method");
+		assertInvalid(instance, "disabled", "its lock is disabled");
+		assertInvalid(instance, "shared", "it has no record. Call its method");
+		assertInvalid(instance, "double", "it has no record. Call its method");
+	}
+
+	@Test
+	@Tag("full")
+	void applicationMayHaveItsOwnBeans() {
+		Instance instance = register(this.world.add(), Work.class);
+		JobOperations own = mock();
+		instance.context.registerBean(JobOperations.class, () -> own);
+		instance.context.registerBean(LockOperations.class, () -> mock());
+		instance.context.refresh();
+		assertThat(operations(instance)).isSameAs(own);
+		assertThatIllegalArgumentException().isThrownBy(() -> instance.jobs().starter().start("job"))
+			.withMessageContaining("it has no record");
+	}
+
+	@Test
+	void statusesRefuseToBlockAnEventLoop() {
+		Mono<?> statuses = Mono.fromCallable(operations(add())::statuses).subscribeOn(Schedulers.parallel());
+		assertThatIllegalStateException().isThrownBy(statuses::block).withMessageContaining("must not block");
+	}
+
+	@Test
+	void skippedManualInvocationIsLoggedOnceAMinute() {
+		Work work = add().context.getBean(Work.class);
+		Instance other = add();
+		this.script.add(() -> {
+			other.act();
+			assertThat(this.log.messages()).noneMatch((line) -> line.contains("skips a manual"));
+			CompletableFuture.runAsync(work::run).thenRun(work::run).join();
+			Work elsewhere = other.context.getBean(Work.class);
+			elsewhere.run();
+			elsewhere.run();
+			this.world.skipTo(1);
+			elsewhere.run();
+		});
+		this.world.until(0);
+		assertThat(this.log.messages()).filteredOn((line) -> line.contains("Job 'job' skips a manual")).hasSize(3);
+		assertThat(this.log.warnings()).isEmpty();
+	}
+
+	@Test
+	void skippedManualInvocationOfAJobWithoutARecordIsLogged() {
+		Instance instance = this.world.add();
+		instance.context.registerBean(Unstartable.class);
+		instance.context.refresh();
+		this.world.until(0);
+		instance.context.getBean(Unstartable.class).twoLocks();
+		assertThat(this.log.messages()).filteredOn((line) -> line.contains("skips a manual")).hasSize(1);
+	}
+
+	@Test
+	void manualSuccessWarnsOnlyIfItEndsRetries() {
+		Work work = add("retry-for=6h").context.getBean(Work.class);
+		this.script.addAll(List.of(FAILS, FAILS));
+		this.world.until(0);
+		assertThat(CompletableFuture.runAsync(work::run)).failsWithin(PATIENCE);
+		assertThat(this.log.warnings()).isEmpty();
+		work.run();
+		this.world.until(5);
+		work.run();
+		assertThat(this.log.warnings()).singleElement()
+			.asString()
+			.contains("job 'job'", "ends the retries for its due time 2026-12-01T06:00:00Z", "JobOperations.start");
+	}
+
+	private Instance add(String... properties) {
+		return add(Work.class, properties);
+	}
+
+	private Instance add(Class<?> job, String... properties) {
+		Instance instance = register(this.world.add(properties), job);
+		instance.context.refresh();
+		return instance;
+	}
+
+	private Instance register(Instance instance, Class<?> job) {
+		instance.context.registerBean(job, (Runnable) () -> {
+			this.starts.add(this.world.minute());
+			DueTime.current().ifPresent(this.dueTimes::add);
+			if (!this.script.isEmpty()) {
+				this.script.remove().run();
+			}
+		});
+		return instance;
+	}
+
+	private static Instant minute(int minute) {
+		return SIX.plus(Duration.ofMinutes(minute));
+	}
+
+	private static JobOperations operations(Instance instance) {
+		return instance.context.getBean(JobOperations.class);
+	}
+
+	/**
+	 * Request a run, and wait until that has failed or reached the scheduler.
+	 */
+	private static CompletableFuture<Instant> request(Instance instance) {
+		int tasks = instance.scheduler.entries.size();
+		CompletableFuture<Instant> answer = operations(instance).start("job");
+		await().atMost(PATIENCE)
+			.pollInterval(Duration.ofMillis(1))
+			.until(() -> answer.isDone() || instance.scheduler.entries.size() > tasks);
+		return answer;
+	}
+
+	private static CompletableFuture<Instant> start(Instance instance) {
+		CompletableFuture<Instant> answer = request(instance);
+		instance.act();
+		return answer;
+	}
+
+	private static void assertBusy(CompletableFuture<Instant> answer, String reason) {
+		assertFails(answer, LockNotAcquiredException.class, reason);
+	}
+
+	private static void assertFails(CompletableFuture<Instant> answer, Class<?> type, String message) {
+		assertThat(answer).failsWithin(PATIENCE)
+			.withThrowableThat()
+			.havingCause()
+			.isInstanceOf(type)
+			.withMessageContaining(message);
+	}
+
+	private static void assertInvalid(Instance instance, String name, String message) {
+		assertThatIllegalArgumentException().isThrownBy(() -> operations(instance).start(name))
+			.withMessageContainingAll("Job '" + name + "'", message);
+	}
+
+	static class Work {
+
+		private final Runnable body;
+
+		Work(Runnable body) {
+			this.body = body;
+		}
+
+		@Scheduled(cron = "${cron:0 0 6 * * *}", zone = "${job-zone:UTC}")
+		@Scheduled(cron = "${second-cron:-}", zone = "UTC")
+		@ScheduledLock(name = "job", retryFor = "${retry-for:0}")
+		void run() {
+			this.body.run();
+		}
+
+	}
+
+	static class Hourly {
+
+		private final Runnable body;
+
+		Hourly(Runnable body) {
+			this.body = body;
+		}
+
+		@Scheduled(fixedRateString = "1h")
+		@ScheduledLock(name = "job")
+		void run() {
+			this.body.run();
+		}
+
+	}
+
+	static class Unstartable {
+
+		@Scheduled(initialDelayString = "1h")
+		@ScheduledLock(name = "once")
+		void once() {
+		}
+
+		@ScheduledLock(name = "keyed", key = "#tenant")
+		void keyed(String tenant) {
+		}
+
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		@ScheduledLock(name = "disabled")
+		void disabled() {
+		}
+
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		@DistributedLock(name = "shared", permits = "2", minHold = DistributedLock.BY_SCHEDULE)
+		void shared() {
+		}
+
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		@ScheduledLock(name = "double")
+		@DistributedLock(name = "other", minHold = DistributedLock.BY_SCHEDULE)
+		void twoLocks() {
+		}
+
+	}
+
+}
