@@ -1,3 +1,3 @@
 spring.cloud.stream:
-  bindings.pay-in-0.consumer.max-attempts: 1
-  kafka.bindings.pay-in-0.consumer.common-error-handler-bean-name: errorHandler
+  bindings.book-in-0.consumer.max-attempts: 1
+  kafka.bindings.book-in-0.consumer.common-error-handler-bean-name: errorHandler

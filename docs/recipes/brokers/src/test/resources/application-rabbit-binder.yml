@@ -1,3 +1,3 @@
 spring.cloud:
-  function.definition: pay # all your functions except requeue
-  stream.bindings.pay-in-0.error-handler-definition: requeue
+  function.definition: book # all your functions except requeue
+  stream.bindings.book-in-0.error-handler-definition: requeue

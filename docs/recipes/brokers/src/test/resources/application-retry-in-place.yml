@@ -1,4 +1,4 @@
-spring.cloud.stream.bindings.pay-in-0.consumer:
+spring.cloud.stream.bindings.book-in-0.consumer:
   max-attempts: 1000000
   # other failures get one attempt: keep dead letters
   default-retryable: false

@@ -53,7 +53,7 @@ abstract class AbstractContainerContract {
 
 	private static final String LOCK = "lock:{message::7}";
 
-	final String destination = "payments-" + UUID.randomUUID();
+	final String destination = "orders-" + UUID.randomUUID();
 
 	final Ledger ledger = new Ledger();
 
@@ -190,9 +190,9 @@ abstract class AbstractContainerContract {
 			.web(WebApplicationType.NONE)
 			.properties("destination=" + this.destination, "spring.data.redis.host=127.0.0.1",
 					"spring.data.redis.port=" + this.server.ports().get(0), "distributed-lock.wait-time=100ms",
-					"spring.cloud.stream.bindings.pay-in-0.destination=" + this.destination,
-					"spring.cloud.stream.bindings.pay-in-0.group=ledger",
-					"spring.cloud.stream.bindings.pay-in-0.consumer.back-off-max-interval=1100")
+					"spring.cloud.stream.bindings.book-in-0.destination=" + this.destination,
+					"spring.cloud.stream.bindings.book-in-0.group=ledger",
+					"spring.cloud.stream.bindings.book-in-0.consumer.back-off-max-interval=1100")
 			.initializers((context) -> context.getBeanFactory().registerSingleton("ledger", this.ledger));
 		configure(builder);
 		this.application = builder.run(arguments);

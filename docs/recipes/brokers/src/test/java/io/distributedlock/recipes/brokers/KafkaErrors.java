@@ -27,7 +27,7 @@ class KafkaErrors {
 		if (Redelivery.isNeeded(ex)) {
 			throw new IllegalStateException(ex); // the attempts begin again
 		}
-		// LOSES the record: for payments, publish a dead letter
+		// LOSES the record: to keep it, publish a dead letter
 		logger.error("Dropped offset " + record.offset(), ex);
 	}
 

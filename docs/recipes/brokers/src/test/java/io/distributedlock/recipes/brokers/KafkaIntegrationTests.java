@@ -55,21 +55,21 @@ class KafkaIntegrationTests {
 	@Test
 	void onlyACommittedTransactionMakesARecordADuplicate() {
 		try (ConfigurableApplicationContext application = new SpringApplicationBuilder(
-				AbstractContainerContract.Application.class, KafkaTransactions.class, Payments.class, Ledger.class)
+				AbstractContainerContract.Application.class, KafkaTransactions.class, Orders.class, Ledger.class)
 			.web(WebApplicationType.NONE)
 			.properties(broker.properties())
-			.properties("distributed-lock.store=memory", "spring.kafka.producer.transaction-id-prefix=payments-",
+			.properties("distributed-lock.store=memory", "spring.kafka.producer.transaction-id-prefix=orders-",
 					"spring.cloud.stream.function.autodetect=false")
 			.run()) {
 			TransactionTemplate kafka = new TransactionTemplate(application.getBean(KafkaTransactionManager.class));
-			Payments payments = application.getBean(Payments.class);
-			PaymentEvent event = new PaymentEvent("7");
+			Orders orders = application.getBean(Orders.class);
+			OrderEvent event = new OrderEvent("7");
 			kafka.executeWithoutResult((transaction) -> {
-				payments.accept(event);
+				orders.accept(event);
 				transaction.setRollbackOnly();
 			});
-			kafka.executeWithoutResult((transaction) -> payments.accept(event));
-			assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> payments.accept(event));
+			kafka.executeWithoutResult((transaction) -> orders.accept(event));
+			assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> orders.accept(event));
 			assertThat(application.getBean(Ledger.class).booked).containsExactly("7", "7");
 		}
 	}
@@ -207,7 +207,7 @@ class KafkaIntegrationTests {
 
 		@Override
 		Class<?> listener() {
-			return Payments.class;
+			return Orders.class;
 		}
 
 		@Override
@@ -227,7 +227,7 @@ class KafkaIntegrationTests {
 
 		@Override
 		Class<?> listener() {
-			return Payments.class;
+			return Orders.class;
 		}
 
 		@Override
@@ -271,8 +271,8 @@ class KafkaIntegrationTests {
 
 		@KafkaListener(topics = "${destination}", groupId = "${destination}")
 		@DistributedLock(name = "message", key = "#id", onceFor = "1h")
-		void onPayment(String id) {
-			this.ledger.book(new PaymentEvent(id));
+		void onOrder(String id) {
+			this.ledger.book(new OrderEvent(id));
 		}
 
 	}
@@ -283,7 +283,7 @@ class KafkaIntegrationTests {
 		private Element element;
 
 		@KafkaListener(id = "batches", topics = "batches", batch = "true", autoStartup = "false")
-		void onPayments(List<byte[]> ids) {
+		void onOrders(List<byte[]> ids) {
 			ids.forEach((id) -> this.element.book(new String(id, StandardCharsets.UTF_8)));
 		}
 
@@ -297,7 +297,7 @@ class KafkaIntegrationTests {
 		@DistributedLock(name = "message", key = "#id", onceFor = "1h", onContention = OnContention.FALLBACK,
 				fallback = "dropDuplicate")
 		void book(String id) {
-			this.ledger.book(new PaymentEvent(id));
+			this.ledger.book(new OrderEvent(id));
 		}
 
 		void dropDuplicate(String id, LockNotAcquiredException reason) {
@@ -316,8 +316,8 @@ class KafkaIntegrationTests {
 		@RetryableTopic(exclude = DuplicateCallException.class)
 		@KafkaListener(topics = "${destination}", groupId = "${destination}")
 		@DistributedLock(name = "message", key = "#id", onceFor = "1h")
-		void onPayment(String id) {
-			this.ledger.book(new PaymentEvent(id));
+		void onOrder(String id) {
+			this.ledger.book(new OrderEvent(id));
 		}
 
 	}

@@ -12,10 +12,10 @@ class Ledger {
 	volatile Runnable beforeBooking = () -> {
 	};
 
-	void book(PaymentEvent event) {
+	void book(OrderEvent event) {
 		this.beforeBooking.run();
 		if (INVALID.equals(event.id())) {
-			throw new IllegalArgumentException("This payment can never be booked");
+			throw new IllegalArgumentException("This order can never be booked");
 		}
 		this.booked.add(event.id());
 	}

@@ -59,7 +59,7 @@ class RabbitIntegrationTests {
 			startApplication("--distributed-lock.wait-time=" + waitTime,
 					"--spring.rabbitmq.listener.simple.concurrency=" + CONSUMERS,
 					"--spring.rabbitmq.listener.simple.prefetch=1",
-					"--spring.cloud.stream.bindings.pay-in-0.consumer.concurrency=" + CONSUMERS);
+					"--spring.cloud.stream.bindings.book-in-0.consumer.concurrency=" + CONSUMERS);
 			// The binder is slow to give up its first message, which would hide the race
 			send(this.application, Ledger.INVALID);
 			awaitEndOfAttempts();
@@ -118,7 +118,7 @@ class RabbitIntegrationTests {
 
 		@Override
 		Class<?> listener() {
-			return Payments.class;
+			return Orders.class;
 		}
 
 		@Override
@@ -155,8 +155,8 @@ class RabbitIntegrationTests {
 		void configure(SpringApplicationBuilder application) {
 			super.configure(application);
 			application.profiles("retry-in-place")
-				.properties("spring.cloud.stream.rabbit.bindings.pay-in-0.consumer.quorum.enabled=true",
-						"spring.cloud.stream.rabbit.bindings.pay-in-0.consumer.quorum.delivery-limit=2");
+				.properties("spring.cloud.stream.rabbit.bindings.book-in-0.consumer.quorum.enabled=true",
+						"spring.cloud.stream.rabbit.bindings.book-in-0.consumer.quorum.delivery-limit=2");
 		}
 
 		@Override
@@ -178,8 +178,8 @@ class RabbitIntegrationTests {
 
 		@RabbitListener(queuesToDeclare = @Queue("${destination}"))
 		@DistributedLock(name = "message", key = "#id", onceFor = "1h")
-		void onPayment(String id) {
-			this.ledger.book(new PaymentEvent(id));
+		void onOrder(String id) {
+			this.ledger.book(new OrderEvent(id));
 		}
 
 	}

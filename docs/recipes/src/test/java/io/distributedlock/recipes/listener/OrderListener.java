@@ -5,34 +5,34 @@ import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.OnContention;
 
-class PaymentListener {
+class OrderListener {
 
 	private final Ledger ledger;
 
-	PaymentListener(Ledger ledger) {
+	OrderListener(Ledger ledger) {
 		this.ledger = ledger;
 	}
 
 	// needs retries; with Kafka transactions, also SYNCHRONIZATION_ALWAYS
-	@KafkaListener(topics = "payments")
+	@KafkaListener(topics = "orders")
 	@DistributedLock(name = "message", key = "#event.id", onceFor = "1h", onContention = OnContention.FALLBACK,
 			fallback = "dropDuplicate")
-	void onPayment(PaymentEvent event) {
+	void onOrder(OrderEvent event) {
 		this.ledger.book(event); // must be idempotent
 	}
 
-	void dropDuplicate(PaymentEvent event, LockNotAcquiredException reason) {
+	void dropDuplicate(OrderEvent event, LockNotAcquiredException reason) {
 		if (!(reason instanceof DuplicateCallException)) {
 			throw reason; // the lock is only busy, so the message must come again
 		}
 	}
 
-	record PaymentEvent(String id) {
+	record OrderEvent(String id) {
 	}
 
 	interface Ledger {
 
-		void book(PaymentEvent event);
+		void book(OrderEvent event);
 
 	}
 

@@ -13,8 +13,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.application.database.DatabaseServer;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
-import io.distributedlock.recipes.listener.PaymentListener.Ledger;
-import io.distributedlock.recipes.listener.PaymentListener.PaymentEvent;
+import io.distributedlock.recipes.listener.OrderListener.Ledger;
+import io.distributedlock.recipes.listener.OrderListener.OrderEvent;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -35,9 +35,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Tag("full")
 @Timeout(300)
 @Tag("boot-neutral")
-class PaymentListenerIntegrationTests {
+class OrderListenerIntegrationTests {
 
-	private static final PaymentEvent EVENT = new PaymentEvent("7");
+	private static final OrderEvent EVENT = new OrderEvent("7");
 
 	private static final String BOOKING = "The first consumer is booking";
 
@@ -46,7 +46,7 @@ class PaymentListenerIntegrationTests {
 		int port = DatabaseServer.freePort();
 		RedisServer redis = new RedisServer(port);
 		redis.start();
-		List<PaymentEvent> booked = new CopyOnWriteArrayList<>();
+		List<OrderEvent> booked = new CopyOnWriteArrayList<>();
 		Path arguments = Files.writeString(directory.resolve("arguments"),
 				"-cp \"" + System.getProperty("java.class.path") + "\"");
 		Process first = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -55,7 +55,7 @@ class PaymentListenerIntegrationTests {
 			.start();
 		try (AnnotationConfigApplicationContext second = consumer(port, booked::add);
 				BufferedReader output = first.inputReader(StandardCharsets.UTF_8)) {
-			PaymentListener listener = second.getBean(PaymentListener.class);
+			OrderListener listener = second.getBean(OrderListener.class);
 			assertThat(output.lines().anyMatch(BOOKING::equals)).isTrue();
 			assertThat(isAcknowledged(listener)).as("acknowledged while the lock is busy").isFalse();
 			first.destroyForcibly().waitFor();
@@ -70,9 +70,9 @@ class PaymentListenerIntegrationTests {
 		}
 	}
 
-	private static boolean isAcknowledged(PaymentListener listener) {
+	private static boolean isAcknowledged(OrderListener listener) {
 		try {
-			listener.onPayment(EVENT);
+			listener.onOrder(EVENT);
 			return true;
 		}
 		catch (LockNotAcquiredException ex) {
@@ -86,7 +86,7 @@ class PaymentListenerIntegrationTests {
 			.of("spring.data.redis.host=127.0.0.1", "spring.data.redis.port=" + port, "distributed-lock.ttl=6s",
 					"distributed-lock.wait-time=500ms")
 			.applyTo(context);
-		context.registerBean(PaymentListener.class, () -> new PaymentListener(ledger));
+		context.registerBean(OrderListener.class, () -> new OrderListener(ledger));
 		context.register(DataRedisAutoConfiguration.class, DistributedLockAutoConfiguration.class);
 		context.refresh();
 		return context;
@@ -101,7 +101,7 @@ class PaymentListenerIntegrationTests {
 		}
 
 		public static void main(String[] arguments) {
-			PaymentListener listener = consumer(Integer.parseInt(arguments[0]), (event) -> {
+			OrderListener listener = consumer(Integer.parseInt(arguments[0]), (event) -> {
 				System.out.println(BOOKING);
 				try {
 					System.in.readAllBytes();
@@ -110,7 +110,7 @@ class PaymentListenerIntegrationTests {
 					throw new UncheckedIOException(ex);
 				}
 				Runtime.getRuntime().halt(1);
-			}).getBean(PaymentListener.class);
+			}).getBean(OrderListener.class);
 			Awaitility.await().atMost(Duration.ofMinutes(5)).ignoreExceptions().until(() -> isAcknowledged(listener));
 		}
 

@@ -7,8 +7,8 @@ import io.distributedlock.DistributedLock;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.stereotype.Component;
 
-@Component("pay")
-class Payments implements Consumer<PaymentEvent> {
+@Component("book")
+class Orders implements Consumer<OrderEvent> {
 
 	@Autowired
 	private Ledger ledger;
@@ -16,7 +16,7 @@ class Payments implements Consumer<PaymentEvent> {
 	@Override
 	// no onceFor with Kafka transactions
 	@DistributedLock(name = "message", key = "#event.id", onceFor = "1h")
-	public void accept(PaymentEvent event) {
+	public void accept(OrderEvent event) {
 		this.ledger.book(event); // must be idempotent
 	}
 

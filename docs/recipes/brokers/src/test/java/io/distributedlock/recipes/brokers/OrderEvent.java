@@ -1,4 +1,4 @@
 package io.distributedlock.recipes.brokers;
 
-public record PaymentEvent(String id) {
+public record OrderEvent(String id) {
 }
