@@ -35,6 +35,9 @@ import org.springframework.aot.hint.annotation.Reflective;
  * <p>
  * A method that returns a future or a publisher holds the lock until that has ended, and
  * a Kotlin {@code suspend} function until it returns. See {@code docs/asynchronous.md}.
+ * An {@code @Async} method that has returned a plain {@code Future} keeps its lock even
+ * if its thread is interrupted. Reactor throws a {@link LinkageError} instead of
+ * signalling it, so the lock is then held until the subscriber cancels.
  * <p>
  * To take several locks, repeat the annotation, or use a collection as the key. On a
  * type, the annotation applies to all methods that have none of their own, including

@@ -136,7 +136,8 @@ public final class KeyText {
 	 */
 	public static String raw(@Nullable Object value, Supplier<String> subject) {
 		if (value == null) {
-			throw invalid(subject, "is null. All calls without a value would share one lock: pass a value.");
+			throw invalid(subject, "is null. All calls without a value would share one lock: pass a value. "
+					+ "To lock only some calls, see docs/annotation.md#locking-only-some-calls.");
 		}
 		if (value instanceof Map || value instanceof Collection || value.getClass().isArray()) {
 			throw invalid(subject, "is a %s, which has no text that could be a key. Use the values that identify the "

@@ -34,6 +34,11 @@ import org.jspecify.annotations.Nullable;
  * The code that would release the lease may then never run, and the lock stays taken.
  * {@link #executeAsync} releases its lock in these cases, too, when its action has ended.
  * <p>
+ * A wrapper of this interface must return the futures of its delegate unchanged, because
+ * cancelling a dependent future leaves the lock taken. It must not change the keys of
+ * reactive or {@code suspend} methods, or their calls fail with an
+ * {@link IllegalStateException}. Put a tenant into the key of the annotation instead.
+ * <p>
  * All methods check their {@link LockSpec} first, and leave nothing behind if they throw
  * an exception.
  *

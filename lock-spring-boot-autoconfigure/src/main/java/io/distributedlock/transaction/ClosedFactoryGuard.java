@@ -21,6 +21,11 @@ import org.springframework.transaction.support.ResourceTransactionManager;
  * The guard applies to threads that have a lock. While the locks stop, it applies to all
  * threads, because the JVM would have ended without that wait. At other times, unlocked
  * threads commit as they do without the library.
+ * <p>
+ * Under JTA, the guard sees only the sessions that Spring has bound to the thread, such
+ * as that of {@code @PersistenceContext}. It can also miss a factory that closes during
+ * the commit, if the application wraps the {@code EntityManager}, or if the JTA
+ * implementation, unlike Narayana, calls synchronizations out of their order.
  *
  * @param manager the transaction manager
  * @param locks knows the locks of the application

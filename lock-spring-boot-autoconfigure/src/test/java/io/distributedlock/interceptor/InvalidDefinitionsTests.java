@@ -78,7 +78,8 @@ class InvalidDefinitionsTests extends AbstractDefinitionsTests {
 				Arguments.of(NullConstant.class,
 						"Its key 'null' is constant but not valid. The key 'null' of @DistributedLock on "
 								+ NullConstant.class.getName() + ".run() is null. "
-								+ "All calls without a value would share one lock: pass a value.",
+								+ "All calls without a value would share one lock: pass a value. "
+								+ "To lock only some calls, see docs/annotation.md#locking-only-some-calls.",
 						"Write a SpEL expression that yields a text for each call."),
 				Arguments.of(TemplateKey.class, "Its key '#{#id}' is a template.",
 						"Write plain SpEL without '#{' and '${', such as key = \"#orderId\"."),

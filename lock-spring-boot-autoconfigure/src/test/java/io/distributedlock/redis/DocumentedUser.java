@@ -52,7 +52,7 @@ final class DocumentedUser {
 	 */
 	static void create(RedisServerProcess server, String... more) {
 		server.cli("ACL", "DELUSER", NAME);
-		server.cli(rules("on"));
+		server.cli(Stream.concat(Stream.of(rules("on")), Stream.of(">" + PASSWORD)).toArray(String[]::new));
 		if (more.length > 0) {
 			server.cli(Stream.concat(Stream.of("ACL", "SETUSER", NAME), Stream.of(more)).toArray(String[]::new));
 		}

@@ -139,7 +139,7 @@ final class EarlierVersion {
 			.filter((line) -> line.startsWith("ACL SETUSER locks on") && line.contains("&lock:hints:") == redlock)
 			.findFirst()
 			.orElseThrow();
-		server.cli(command.split(" "));
+		server.cli((command + " >secret").split(" "));
 		return "redis://locks:secret@%s:%d".formatted(server.host(), server.port());
 	}
 

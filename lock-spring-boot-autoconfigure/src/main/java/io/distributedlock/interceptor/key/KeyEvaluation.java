@@ -86,7 +86,8 @@ final class KeyEvaluation {
 				: Arrays.asList(ObjectUtils.toObjectArray(value));
 		if (elements.isEmpty()) {
 			throw new InvalidLockKeyException(this.description
-					+ " is empty. A call without any key would not be locked: pass at least one, or do not call.");
+					+ " is empty. A call without any key would not be locked: pass at least one, or do not call. "
+					+ "To lock only some calls, see docs/annotation.md#locking-only-some-calls.");
 		}
 		LockLeases.checkSize(elements.size());
 		List<String> keys = new ArrayList<>(elements.size());

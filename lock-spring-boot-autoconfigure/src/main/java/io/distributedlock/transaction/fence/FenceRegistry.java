@@ -114,7 +114,9 @@ public final class FenceRegistry {
 			throw refusal(key, "its caller is in a transaction, which may have read before the fence was in place. "
 					+ "Take the lock before the transaction begins: put the fenced lock on the outermost method that "
 					+ "has @Transactional, and take several fenced locks together. Make a listener @Async. Avoid "
-					+ "REQUIRES_NEW, as callers that each need a second connection can use up the pool.");
+					+ "REQUIRES_NEW inside a transaction, as callers that each need a second connection can use up "
+					+ "the pool. In a test that has a transaction, such as a @DataJpaTest, turn that off with "
+					+ "@Transactional(propagation = NOT_SUPPORTED).");
 		}
 	}
 

@@ -402,7 +402,8 @@ class LockKeyExpressionTests {
 	void refusesNull() {
 		assertThatKeyIsRefused("#first", (Object) null)
 			.withMessage("The key '#first' of @DistributedLock on here is null. "
-					+ "All calls without a value would share one lock: pass a value.");
+					+ "All calls without a value would share one lock: pass a value. "
+					+ "To lock only some calls, see docs/annotation.md#locking-only-some-calls.");
 		assertThatKeyIsRefused("#first.id", new Order(null)).withMessageContaining("is null");
 		assertThatKeyIsRefused("#first", Optional.empty()).withMessageContaining("is null");
 		assertThatKeyIsRefused("#first", OptionalInt.empty()).withMessageContaining("is null");
@@ -415,7 +416,8 @@ class LockKeyExpressionTests {
 	void refusesNullInConcatenation() {
 		assertThatKeyIsRefused("'order:' + #first", (Object) null)
 			.withMessage("The key ''order:' + #first' of @DistributedLock on here, part #first, is null. "
-					+ "All calls without a value would share one lock: pass a value.");
+					+ "All calls without a value would share one lock: pass a value. "
+					+ "To lock only some calls, see docs/annotation.md#locking-only-some-calls.");
 		assertThatKeyIsRefused("#first + ':' + #second.id", 1, new Order(null))
 			.withMessageContaining(", part #second.id, is null");
 		assertThatKeyIsRefused("#first + ':x'", (Object) null).withMessageContaining(", part #first, is null");
@@ -519,7 +521,8 @@ class LockKeyExpressionTests {
 	void refusesEmptyCollection() {
 		assertThatKeyIsRefused("#first", List.of())
 			.withMessage("The key '#first' of @DistributedLock on here is empty. "
-					+ "A call without any key would not be locked: pass at least one, or do not call.");
+					+ "A call without any key would not be locked: pass at least one, or do not call. "
+					+ "To lock only some calls, see docs/annotation.md#locking-only-some-calls.");
 		assertThatKeyIsRefused("#first", (Object) new String[0]).withMessageContaining("is empty");
 	}
 

@@ -197,7 +197,7 @@ class RedlockConnectionsIntegrationTests {
 	}
 
 	private static String[] documentedUser() throws IOException {
-		return documentedUsers().get(0).split(" ");
+		return (documentedUsers().get(0) + " >secret").split(" ");
 	}
 
 	/**

@@ -46,12 +46,13 @@ class TasksTests {
 	private JdbcTemplate sql;
 
 	@Test
-	void lostLockRollsBackAnUpdateButNotTheReceiptOfAPayment() {
+	void lostLockRollsBackAnUpdateWithOrWithoutTheFence() {
 		this.sql.execute("create table written (name varchar)");
 		assertThatExceptionOfType(LockLostException.class)
 			.isThrownBy(() -> this.tasks.update(7, () -> writeAndLose("wallet::7")));
-		this.tasks.pay(7, () -> writeAndLose("order::7"));
-		assertThat(this.sql.queryForList("select name from written", String.class)).containsExactly("order::7");
+		assertThatExceptionOfType(LockLostException.class)
+			.isThrownBy(() -> this.tasks.confirm(7, () -> writeAndLose("order::7")));
+		assertThat(this.sql.queryForList("select name from written", String.class)).isEmpty();
 	}
 
 	@Test
@@ -100,8 +101,9 @@ class TasksTests {
 			work.run();
 		}
 
-		@DistributedLock(name = "order", key = "#id", onceFor = "10s")
-		void pay(long id, Runnable work) {
+		@DistributedLock(name = "order", key = "#id")
+		@Transactional
+		void confirm(long id, Runnable work) {
 			work.run();
 		}
 

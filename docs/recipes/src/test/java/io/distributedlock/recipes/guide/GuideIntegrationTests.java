@@ -56,6 +56,7 @@ class GuideIntegrationTests {
 		redis.start();
 		try (ConfigurableApplicationContext first = start(directory, port, "--distributed-lock.wait-time=30s");
 				ConfigurableApplicationContext second = start(directory, port, "--distributed-lock.wait-time=30s")) {
+			awaitBody(first, "/actuator/health", "\"status\":\"UP\"");
 			assertThat(send(first, "POST", "/products").join().body()).isEqualTo("1");
 			List<CompletableFuture<HttpResponse<String>>> sales = List.of(send(first, "POST", "/products/1/sales"),
 					send(second, "POST", "/products/1/sales"));

@@ -1,17 +1,17 @@
 package io.distributedlock.recipes.once;
 
-import java.time.Duration;
 import java.util.Optional;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockNotAcquiredException;
-import io.distributedlock.LockOperations;
-import io.distributedlock.LockSpec;
 import io.distributedlock.OnContention;
 
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.stereotype.Service;
 
+/**
+ * Answers a duplicate with the stored result, as {@code once.md} advises.
+ */
 @Service
 class Checkout {
 
@@ -19,12 +19,9 @@ class Checkout {
 
 	private final Provider provider;
 
-	private final LockOperations locks;
-
-	Checkout(JdbcClient database, Provider provider, LockOperations locks) {
+	Checkout(JdbcClient database, Provider provider) {
 		this.database = database;
 		this.provider = provider;
-		this.locks = locks;
 	}
 
 	@DistributedLock(name = "order", key = "#orderId", onceFor = "10s", onContention = OnContention.FALLBACK,
@@ -47,17 +44,9 @@ class Checkout {
 		return this.database.sql("select receipt from orders where id = ?").param(id).query(String.class).optional();
 	}
 
-	void sendCode(String phone) {
-		if (this.locks.throttle(LockSpec.of("sms", phone), Duration.ofMinutes(1))) {
-			this.provider.sendCode(phone);
-		}
-	}
-
 	interface Provider {
 
 		String charge(long orderId, String idempotencyKey);
-
-		void sendCode(String phone);
 
 	}
 

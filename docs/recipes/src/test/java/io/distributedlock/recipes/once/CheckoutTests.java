@@ -101,15 +101,6 @@ class CheckoutTests {
 		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> this.checkout.pay(7));
 	}
 
-	@Test
-	void eachPhoneGetsOneCode() {
-		this.checkout.sendCode("1");
-		this.checkout.sendCode("1");
-		this.checkout.sendCode("2");
-		then(this.provider).should().sendCode("1");
-		then(this.provider).should().sendCode("2");
-	}
-
 	@Configuration(proxyBeanMethods = false)
 	@EnableTransactionManagement
 	@ImportAutoConfiguration(DistributedLockAutoConfiguration.class)

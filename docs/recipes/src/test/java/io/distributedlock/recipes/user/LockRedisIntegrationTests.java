@@ -26,6 +26,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 class LockRedisIntegrationTests {
 
 	@Test
+	void copiedUserHasNoPasswordThatOthersKnow() throws IOException {
+		assertThat(Files.readAllLines(RecipesDocument.DOCS.resolve("redis.md")))
+			.filteredOn((line) -> line.startsWith("ACL SETUSER"))
+			.isNotEmpty()
+			.allSatisfy((line) -> assertThat(line).doesNotContain(" >", " #", "nopass"));
+	}
+
+	@Test
 	void locksHaveTheirOwnUserAndTheApplicationKeepsItsUser() throws IOException {
 		String locksUser = Files.readAllLines(RecipesDocument.DOCS.resolve("redis.md"))
 			.stream()
@@ -38,7 +46,7 @@ class LockRedisIntegrationTests {
 			.port(port)
 			.setting("save \"\"")
 			.setting("user default on >other ~shop:* +@all")
-			.setting(locksUser.replace("ACL SETUSER", "user"))
+			.setting(locksUser.replace("ACL SETUSER", "user") + " >secret")
 			.build();
 		redis.start();
 		try {

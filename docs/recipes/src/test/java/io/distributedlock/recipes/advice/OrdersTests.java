@@ -1,4 +1,4 @@
-package io.distributedlock.recipes.retry;
+package io.distributedlock.recipes.advice;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -10,8 +10,7 @@ import io.distributedlock.LockFailureListener;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
-import io.distributedlock.recipes.retry.Orders.Provider;
-import io.distributedlock.recipes.retry.Orders.Receipts;
+import io.distributedlock.recipes.advice.Orders.Carrier;
 import io.distributedlock.test.AutoConfigureTestLocks;
 import io.distributedlock.test.Simulation;
 import io.distributedlock.test.TestLocks;
@@ -40,9 +39,9 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.ArgumentMatchers.any;
-import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
 import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.BDDMockito.willThrow;
 import static org.mockito.Mockito.timeout;
 
 @Tag("full")
@@ -60,10 +59,7 @@ class OrdersTests {
 	private TestLocks locks;
 
 	@MockitoBean
-	private Provider provider;
-
-	@MockitoBean
-	private Receipts receipts;
+	private Carrier carrier;
 
 	@MockitoBean
 	private LockFailureListener failures;
@@ -71,38 +67,37 @@ class OrdersTests {
 	@Test
 	void busyLockIsRetried() {
 		endAtFirstFailure(this.locks.holdElsewhere("order::7"));
-		this.orders.pay(7);
-		then(this.provider).should().charge(7, "order-7");
+		this.orders.ship(7);
+		then(this.carrier).should().book(7);
 	}
 
 	@Test
 	void outageIsRetried() {
 		endAtFirstFailure(this.locks.outage());
-		this.orders.pay(7);
-		then(this.provider).should().charge(7, "order-7");
+		this.orders.ship(7);
+		then(this.carrier).should().book(7);
 	}
 
 	@Test
-	void lockThatIsLostDuringTheChargeCausesNeitherARollbackNorASecondCharge() {
-		given(this.provider.charge(7, "order-7")).willAnswer((call) -> {
+	void lockThatIsLostDuringTheBookingCausesNoSecondBooking() {
+		willAnswer((call) -> {
 			this.locks.lose("order::7");
-			return "first";
-		}).willReturn("second");
-		this.orders.pay(7);
-		then(this.receipts).should().save(7, "first");
-		then(this.provider).should().charge(7, "order-7");
+			return null;
+		}).given(this.carrier).book(7);
+		this.orders.ship(7);
+		then(this.carrier).should().book(7);
 	}
 
 	@Test
 	void failureOfTheMethodIsNotRetried() {
-		given(this.provider.charge(7, "order-7")).willThrow(new IllegalStateException("No reply")).willReturn("second");
-		assertThatIllegalStateException().isThrownBy(() -> this.orders.pay(7));
+		willThrow(new IllegalStateException("No reply")).willDoNothing().given(this.carrier).book(7);
+		assertThatIllegalStateException().isThrownBy(() -> this.orders.ship(7));
 	}
 
 	@Test
 	void duplicateIsNotRetried() {
-		this.orders.pay(7);
-		assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> this.orders.pay(7));
+		this.orders.ship(7);
+		assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> this.orders.ship(7));
 		then(this.failures).should().onFailure(any(LockFailure.class));
 	}
 

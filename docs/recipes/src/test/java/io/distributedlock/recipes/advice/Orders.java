@@ -1,4 +1,4 @@
-package io.distributedlock.recipes.retry;
+package io.distributedlock.recipes.advice;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
@@ -12,33 +12,23 @@ import org.springframework.resilience.annotation.Retryable;
  */
 class Orders {
 
-	private final Provider provider;
+	private final Carrier carrier;
 
-	private final Receipts receipts;
-
-	Orders(Provider provider, Receipts receipts) {
-		this.provider = provider;
-		this.receipts = receipts;
+	Orders(Carrier carrier) {
+		this.carrier = carrier;
 	}
 
 	// needs @EnableResilientMethods
 	@Retryable(includes = { LockNotAcquiredException.class, LockStoreUnavailableException.class },
 			excludes = DuplicateCallException.class) // each attempt takes the lock anew
 	@DistributedLock(name = "order", key = "#id")
-	void pay(long id) {
-		String idempotencyKey = "order-" + id;
-		this.receipts.save(id, this.provider.charge(id, idempotencyKey));
+	void ship(long id) {
+		this.carrier.book(id);
 	}
 
-	interface Provider {
+	interface Carrier {
 
-		String charge(long id, String idempotencyKey);
-
-	}
-
-	interface Receipts {
-
-		void save(long id, String receipt);
+		void book(long id);
 
 	}
 

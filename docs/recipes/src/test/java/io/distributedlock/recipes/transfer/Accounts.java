@@ -1,0 +1,7 @@
+package io.distributedlock.recipes.transfer;
+
+import org.springframework.data.jpa.repository.JpaRepository;
+
+interface Accounts extends JpaRepository<Account, Long> {
+
+}
