@@ -10,6 +10,12 @@ import org.jspecify.annotations.Nullable;
  * them, and this caller gave way. The others continue when it has returned its
  * connection, so a retry must begin outside the transaction. It repeats all that the
  * caller has done up to this lock, including calls to other systems.
+ * <p>
+ * To prevent such stalls while the pool is exhausted, a lock that is not fair prefers
+ * waiters that already have a connection. A waiter without one is passed over for at most
+ * three quarters of its wait time. A call that gets such a lock but no connection may
+ * release the lock before its method starts, and wait again. The meters then count two
+ * acquisitions.
  *
  * @since 0.1.0
  */
