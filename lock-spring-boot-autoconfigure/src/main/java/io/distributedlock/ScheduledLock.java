@@ -22,7 +22,8 @@ import org.springframework.core.annotation.AliasFor;
  * method if the job is running or its due time is claimed. A record in the store has the
  * claimed due times and the outcome of the last run. A manual invocation is skipped
  * during a run, during {@link #minHold()}, and for a while after a run of a job without a
- * record. For anything else, use {@code @DistributedLock}.
+ * record. To repeat a run for its due time, use {@code JobOperations}. For anything else,
+ * use {@code @DistributedLock}.
  * <p>
  * A method may have several schedules. If two cron expressions give the same time, the
  * job runs once. A changed schedule applies as soon as an instance starts with it. A

@@ -357,7 +357,8 @@ class JobOperationsTests {
 
 	@Test
 	void jobThatCannotBeStartedIsNamedWithTheCauseAndTheRemedy() {
-		Instance instance = register(this.world.add("cron=-", "distributed-lock.locks.disabled.enabled=false"), Work.class);
+		Instance instance = register(this.world.add("cron=-", "distributed-lock.locks.disabled.enabled=false"),
+				Work.class);
 		instance.context.registerBean(Unstartable.class);
 		instance.context.refresh();
 		assertInvalid(instance, "typo", "no such job. Pass a name");
@@ -421,16 +422,16 @@ class JobOperationsTests {
 	@Test
 	void manualSuccessWarnsOnlyIfItEndsRetries() {
 		Work work = add("retry-for=6h").context.getBean(Work.class);
+		this.world.until(5);
+		work.run();
 		this.script.addAll(List.of(FAILS, FAILS));
-		this.world.until(0);
+		this.world.until(DAY);
 		assertThat(CompletableFuture.runAsync(work::run)).failsWithin(PATIENCE);
 		assertThat(this.log.warnings()).isEmpty();
 		work.run();
-		this.world.until(5);
-		work.run();
 		assertThat(this.log.warnings()).singleElement()
 			.asString()
-			.contains("job 'job'", "ends the retries for its due time 2026-12-01T06:00:00Z", "JobOperations.start");
+			.contains("job 'job'", "ends the retries for its due time 2026-12-02T06:00:00Z", "JobOperations.start");
 	}
 
 	private Instance add(String... properties) {

@@ -39,8 +39,9 @@ import static org.awaitility.Awaitility.await;
 
 /**
  * Three instances with skewed clocks, late schedulers, long runs, crashes and requests to
- * start the job, in simulated time. The triggers, the steps of a run, the engine and the store are the real
- * ones. The system property {@code jobs.seed} chooses another seed than 1.
+ * start the job, in simulated time. The triggers, the steps of a run, the engine and the
+ * store are the real ones. The system property {@code jobs.seed} chooses another seed
+ * than 1.
  */
 @Tag("full")
 @Tag("boot-neutral")
