@@ -41,7 +41,7 @@ class Ledger {
 		topUp.id = id;
 		topUp.walletId = walletId;
 		topUp.cents = cents;
-		this.entities.persist(topUp); // a repository's save could overwrite a row
+		this.entities.persist(topUp);
 		return Optional.empty();
 	}
 
@@ -50,7 +50,7 @@ class Ledger {
 	@Transactional
 	Status settle(UUID id, long walletId, Status outcome) {
 		TopUp topUp = this.entities.find(TopUp.class, id);
-		if (topUp.status == Status.PENDING) {
+		if (topUp.status != Status.PAID && outcome != Status.PENDING) {
 			topUp.status = outcome;
 			if (outcome == Status.PAID) {
 				this.entities.find(Wallet.class, walletId).cents += topUp.cents;
