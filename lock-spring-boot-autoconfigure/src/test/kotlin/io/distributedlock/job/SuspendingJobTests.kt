@@ -102,7 +102,9 @@ class SuspendingJobTests {
 
 	@Test
 	fun startedRunGetsItsDueTime() {
-		JobApplication.start({ it.registerBean(StartedWork::class.java) }, "distributed-lock.store=memory").use { context ->
+		JobApplication.start({
+			it.registerBean("work", StartedWork::class.java, Supplier { StartedWork() })
+		}, "distributed-lock.store=memory").use { context ->
 			val due = context.getBean(JobOperations::class.java).start("job").join()
 			assertThat(due).isEqualTo(StartedRunsTests.lastLeapDay())
 			assertThat(runBlocking { context.getBean(StartedWork::class.java).dueTime.await() }).isEqualTo(due)
