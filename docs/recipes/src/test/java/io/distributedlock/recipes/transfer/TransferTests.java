@@ -15,8 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
-import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.boot.test.context.SpringBootTest.WebEnvironment;
+import org.springframework.boot.data.jpa.test.autoconfigure.DataJpaTest;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.test.annotation.DirtiesContext;
@@ -32,7 +31,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
  * Tests the manual's transfer, and its advice on fenced methods in tests and retries.
  */
 @Tag("full")
-@SpringBootTest(webEnvironment = WebEnvironment.NONE)
+@DataJpaTest
 @AutoConfigureTestLocks
 @Transactional(propagation = Propagation.NOT_SUPPORTED)
 @DirtiesContext
