@@ -167,10 +167,11 @@ class InheritedSchedulesTests {
 
 	}
 
-	static class Base {
+	static class Base implements Runnable {
 
 		private int runs;
 
+		@Override
 		@Scheduled(cron = CRON, zone = "UTC")
 		@ScheduledLock(name = "job")
 		public void run() {
