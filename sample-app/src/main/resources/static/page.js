@@ -407,7 +407,13 @@ function jobRow(job) {
 
 byId('check').addEventListener('click', () => whileBusy([byId('check')], async () => {
   setText(byId('checked'), '');
-  await send('POST', 'jobs/stock-check').catch((error) => setText(byId('checked'), reason(error), true));
+  try {
+    await send('POST', 'jobs/stock-check?wait=false');
+    setText(byId('checked'), 'Your click started the job.');
+  }
+  catch (error) {
+    setText(byId('checked'), (error.status === 423) ? 'The job was busy, so your click did not start it.' : reason(error), true);
+  }
 }));
 
 // Deadlock

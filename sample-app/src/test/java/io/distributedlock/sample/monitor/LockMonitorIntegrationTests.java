@@ -4,6 +4,8 @@ import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -167,6 +169,24 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 		String jobs = send(HttpMethod.GET, "/actuator/locks?scope=jobs").getBody();
 		assertThat(JsonPath.<List<String>>read(jobs, "$.jobs[?(@.name == 'stock-check')].outcome"))
 			.containsExactly("succeeded");
+	}
+
+	@Test
+	void startOfTheJobTellsWhetherItWasBusy() {
+		String start = "/jobs/stock-check?wait=false";
+		// The idle lock of an earlier run
+		this.redis.delete("lock:{stock-check}");
+		try (LockLease running = this.locks.acquire(LockSpec.of("stock-check"))) {
+			assertThat(send(HttpMethod.POST, start).getStatusCode().value()).isEqualTo(423);
+			assertThat(send(HttpMethod.POST, "/jobs/stock-check").getStatusCode().value()).isEqualTo(204);
+		}
+		Instant before = Instant.now().truncatedTo(ChronoUnit.MILLIS);
+		assertThat(send(HttpMethod.POST, start).getStatusCode().value()).isEqualTo(204);
+		Awaitility.await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
+			String jobs = send(HttpMethod.GET, "/actuator/locks?scope=jobs").getBody();
+			assertThat(JsonPath.<String>read(jobs, "$.jobs[0].outcome")).isEqualTo("succeeded");
+			assertThat(Instant.parse(JsonPath.read(jobs, "$.jobs[0].lastStart"))).isAfterOrEqualTo(before);
+		});
 	}
 
 	@Test

@@ -197,12 +197,21 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 	}
 
 	@Test
-	void showsTheLastRunOfTheJobOnAnyInstance() {
+	void showsTheLastRunOfTheJobOnAnyInstanceAndWhetherAClickHasStartedIt() {
+		// The idle lock of an earlier run
+		this.redis.delete("lock:{stock-check}");
 		this.redis.opsForValue()
 			.set("lock:{stock-check}:job", "1 owner=sample-app@elsewhere/7:x#1 start=1000 end=4000 error=<img>");
 		await().untilAsserted(() -> assertThat(text("jobs")).contains("stock-check", "sample-app@elsewhere/7",
 				"failed: <img>", "3.0 s"));
+		try (LockLease running = this.locks.acquire(LockSpec.of("stock-check"))) {
+			browser.findElement(By.id("check")).click();
+			await().untilAsserted(() -> assertThat(text("checked")).contains("busy"));
+		}
+		assertThat(browser.manage().logs().get(LogType.BROWSER).getAll()).extracting(LogEntry::getMessage)
+			.allMatch((message) -> message.contains("stock-check") && message.contains("423"));
 		browser.findElement(By.id("check")).click();
+		await().untilAsserted(() -> assertThat(text("checked")).contains("started"));
 		await().untilAsserted(
 				() -> assertThat(text("jobs")).contains("succeeded", "/" + ProcessHandle.current().pid(), "05:00:00")
 					.doesNotContain("–"));
