@@ -1,6 +1,5 @@
 package io.distributedlock.recipes.batch;
 
-import java.time.Clock;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneId;
@@ -26,19 +25,16 @@ class Billing {
 
 	private final Job job;
 
-	private final Clock clock;
-
-	Billing(JobRepository repository, JobOperator operator, Job job, Clock clock) {
+	Billing(JobRepository repository, JobOperator operator, Job job) {
 		this.repository = repository;
 		this.operator = operator;
 		this.job = job;
-		this.clock = clock;
 	}
 
 	@Scheduled(cron = "0 0 5,11,17 * * *", zone = "Europe/Vienna")
 	@ScheduledLock(name = "billing")
 	void bill() throws JobExecutionException { // each chunk must be idempotent
-		Instant due = DueTime.current().orElseGet(this.clock::instant);
+		Instant due = DueTime.current().orElseThrow(); // by hand, use JobOperations.start
 		LocalDate day = LocalDate.ofInstant(due, ZoneId.of("Europe/Vienna"));
 		JobParameters parameters = new JobParametersBuilder().addLocalDate("day", day).toJobParameters();
 		JobExecution last = this.repository.getLastJobExecution(this.job.getName(), parameters);

@@ -1,9 +1,6 @@
 package io.distributedlock.recipes.batch;
 
 import java.nio.file.Path;
-import java.time.Clock;
-import java.time.Instant;
-import java.time.ZoneOffset;
 import java.util.function.IntConsumer;
 
 import javax.sql.DataSource;
@@ -31,19 +28,15 @@ import org.springframework.transaction.PlatformTransactionManager;
 @Import(Billing.class)
 class BillingApplication {
 
-	static ConfigurableApplicationContext start(int redisPort, Path directory, IntConsumer beforeInvoice) {
-		return new SpringApplicationBuilder(BillingApplication.class)
+	static ConfigurableApplicationContext start(int redisPort, Path directory, IntConsumer beforeInvoice,
+			Class<?>... more) {
+		return new SpringApplicationBuilder(BillingApplication.class).sources(more)
 			.properties("spring.data.redis.host=127.0.0.1", "spring.data.redis.port=" + redisPort,
 					"spring.datasource.url=jdbc:h2:" + directory.resolve("billing") + ";WRITE_DELAY=0",
 					"spring.batch.job.enabled=false", "spring.batch.jdbc.initialize-schema=always",
 					"distributed-lock.ttl=10s")
 			.initializers((context) -> context.getBeanFactory().registerSingleton("beforeInvoice", beforeInvoice))
 			.run();
-	}
-
-	@Bean
-	Clock clock() {
-		return Clock.fixed(Instant.parse("2026-12-01T05:00:00Z"), ZoneOffset.UTC);
 	}
 
 	@Bean

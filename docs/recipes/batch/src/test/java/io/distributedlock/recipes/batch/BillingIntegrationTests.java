@@ -7,7 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDate;
 import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -18,9 +21,11 @@ import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.job.DueTime;
+import io.distributedlock.job.JobOperations;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -42,9 +47,11 @@ import org.springframework.batch.core.step.Step;
 import org.springframework.batch.core.step.builder.StepBuilder;
 import org.springframework.batch.infrastructure.item.support.ListItemReader;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.core.task.SimpleAsyncTaskExecutor;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.support.CronExpression;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -62,6 +69,8 @@ import static org.mockito.Mockito.mockStatic;
 class BillingIntegrationTests {
 
 	private static final List<Integer> CUSTOMERS = IntStream.rangeClosed(1, 100).boxed().toList();
+
+	private static final ZoneId VIENNA = ZoneId.of("Europe/Vienna");
 
 	private static final int DIED = 45;
 
@@ -113,13 +122,43 @@ class BillingIntegrationTests {
 	void attemptAfterMidnightBillsTheDayThatWasDue() throws Exception {
 		start((customer) -> {
 		});
-		try (MockedStatic<DueTime> dueTime = mockStatic(DueTime.class)) {
-			dueTime.when(DueTime::current).thenReturn(Optional.of(Instant.parse("2026-11-30T16:00:00Z")));
-			bill();
-		}
-		assertThat(this.application.getBean(JdbcTemplate.class)
-			.queryForList("select parameter_value from batch_job_execution_params", String.class))
-			.containsExactly("2026-11-30");
+		bill();
+		assertThat(days()).containsExactly("2026-11-30");
+	}
+
+	@Test
+	void startContinuesAFailedExecutionAndLeavesACompletedOneAlone() throws Exception {
+		awaitDistanceFromTheScheduledRuns();
+		this.application = BillingApplication.start(this.port, this.directory, onceInTheFifthChunk(() -> {
+			throw new IllegalStateException("The printer is down");
+		}), Scheduling.class);
+		String day = LocalDate.ofInstant(startByHand("failed"), VIENNA).toString();
+		assertThat(invoices()).hasSize(40);
+		startByHand("succeeded");
+		startByHand("succeeded");
+		assertThat(invoices()).isEqualTo(CUSTOMERS);
+		assertThat(executions()).containsExactly("FAILED", "COMPLETED");
+		assertThat(days()).containsExactly(day, day);
+	}
+
+	private static void awaitDistanceFromTheScheduledRuns() throws NoSuchMethodException {
+		List<LocalDateTime> dueTimes = dueTimesOfADay();
+		Awaitility.await()
+			.atMost(Duration.ofMinutes(3))
+			.until(() -> dueTimes.stream()
+				.map((due) -> Duration.between(LocalTime.now(VIENNA), due.toLocalTime()))
+				.allMatch((distance) -> distance.isNegative() || distance.toSeconds() > 90));
+	}
+
+	private Instant startByHand(String outcome) {
+		JobOperations jobs = this.application.getBean(JobOperations.class);
+		// The previous run may not have left its scheduler yet
+		Instant due = Awaitility.await()
+			.atMost(Duration.ofMinutes(1))
+			.ignoreExceptionsMatching((ex) -> ex.getCause() instanceof LockNotAcquiredException)
+			.until(() -> jobs.start("billing").get(), (time) -> true);
+		Awaitility.await().atMost(Duration.ofMinutes(1)).until(() -> jobs.statuses().get(0).outcome(), outcome::equals);
+		return due;
 	}
 
 	@Test
@@ -194,7 +233,7 @@ class BillingIntegrationTests {
 		store.delete(store.keys("*"));
 		try (ConfigurableApplicationContext second = BillingApplication.start(this.port, this.directory, (customer) -> {
 		})) {
-			second.getBean(Billing.class).bill();
+			bill(second);
 		}
 		this.resumed.complete(null);
 		assertThatExceptionOfType(Exception.class).isThrownBy(first::get);
@@ -253,7 +292,19 @@ class BillingIntegrationTests {
 	}
 
 	private void bill() throws JobExecutionException {
-		this.application.getBean(Billing.class).bill();
+		bill(this.application);
+	}
+
+	private static void bill(ConfigurableApplicationContext application) throws JobExecutionException {
+		try (MockedStatic<DueTime> dueTime = mockStatic(DueTime.class)) {
+			dueTime.when(DueTime::current).thenReturn(Optional.of(Instant.parse("2026-11-30T16:00:00Z")));
+			application.getBean(Billing.class).bill();
+		}
+	}
+
+	private List<String> days() {
+		return this.application.getBean(JdbcTemplate.class)
+			.queryForList("select parameter_value from batch_job_execution_params", String.class);
 	}
 
 	private List<Integer> invoices() {
@@ -264,6 +315,12 @@ class BillingIntegrationTests {
 	private List<String> executions() {
 		return this.application.getBean(JdbcTemplate.class)
 			.queryForList("select status from batch_job_execution order by job_execution_id", String.class);
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	@EnableScheduling
+	static class Scheduling {
+
 	}
 
 	/**
@@ -277,7 +334,7 @@ class BillingIntegrationTests {
 		public static void main(String[] arguments) throws JobExecutionException {
 			try (ConfigurableApplicationContext application = BillingApplication.start(Integer.parseInt(arguments[0]),
 					Path.of(arguments[1]), onceInTheFifthChunk(() -> Runtime.getRuntime().halt(DIED)))) {
-				application.getBean(Billing.class).bill();
+				bill(application);
 			}
 		}
 
