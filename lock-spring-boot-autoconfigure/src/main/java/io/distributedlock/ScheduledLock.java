@@ -31,7 +31,7 @@ import org.springframework.core.annotation.AliasFor;
  * different jobs must not overlap, take the same lock in both bodies with
  * {@link LockOperations}, with a {@code waitTime} that is longer than a run.
  * <p>
- * A call from a controller, a message listener or another job is a call by hand. The
+ * A call from a controller, a message listener or another job is a manual invocation. The
  * attempts of a {@code @Retryable} job are not skipped either. If the caller is a
  * scheduled task without this annotation, the job takes the due time of that task, and
  * only one instance runs it. That includes calls by an event listener on the thread of
@@ -43,7 +43,7 @@ import org.springframework.core.annotation.AliasFor;
  * runs the job each time, and another takes over when the job has not started for a
  * minute. If it runs once, or on Spring Boot's scheduler for virtual threads, every
  * instance runs the job. If the job has a {@link #minHold()} or a schedule of its own,
- * the call counts as a call by hand, and causes no warning.
+ * the call counts as a manual invocation, and causes no warning.
  * <p>
  * These cases are rare:
  * <ul>
@@ -101,7 +101,7 @@ public @interface ScheduledLock {
 
 	/**
 	 * Shortest time to hold the lock, from the start of the run. Until it is over,
-	 * scheduled runs and calls by hand are skipped, even after a crash.
+	 * scheduled runs and manual invocations are skipped, even after a crash.
 	 * @return the shortest time; by default {@linkplain DistributedLock#BY_SCHEDULE the
 	 * schedule decides}
 	 */
@@ -179,8 +179,8 @@ public @interface ScheduledLock {
 	 * <p>
 	 * These cases are rare:
 	 * <ul>
-	 * <li>A successful call by hand ends the retries only if it began after the due time.
-	 * A later failure does not resume them.
+	 * <li>A successful manual invocation ends the retries only if it began after the due
+	 * time. A later failure does not resume them.
 	 * <li>After a success, a changed schedule owes no run before the next time of the
 	 * former schedule.
 	 * <li>The retries follow a cron expression that a {@code @RefreshScope} changes,

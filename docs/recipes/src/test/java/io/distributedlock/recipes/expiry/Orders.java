@@ -13,7 +13,7 @@ class Orders {
 
 	@DistributedLock(name = "order", key = "#id", onceFor = "30s", onContention = OnContention.SKIP)
 	void cancel(String id) { // events can be missed, so also call this from a job
-		if (this.shop.isOverdue(id)) { // neither paid nor cancelled
+		if (this.shop.isOverdue(id)) { // not paid, being paid or cancelled
 			this.shop.cancel(id);
 		}
 	}

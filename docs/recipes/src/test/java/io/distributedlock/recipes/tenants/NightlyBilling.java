@@ -30,7 +30,8 @@ class NightlyBilling {
 	@Scheduled(cron = "0 0 5 * * *", zone = "UTC")
 	@ScheduledLock(name = "nightly-billing", retryFor = "6h")
 	void billAll() {
-		Instant due = DueTime.current().orElseThrow(); // by hand, use JobOperations.start
+		Instant due = DueTime.current().orElseThrow(); // to rerun, use
+														// JobOperations.start
 		billDay(LocalDate.ofInstant(due, ZoneOffset.UTC));
 	}
 

@@ -7,7 +7,7 @@ interface Provider {
 
 	Status charge(UUID id, long cents, String cardToken);
 
-	// Never charges. Empty if the provider knows no such charge
+	// Never charges. Empty if the provider has no such charge
 	Optional<Status> find(UUID id);
 
 }

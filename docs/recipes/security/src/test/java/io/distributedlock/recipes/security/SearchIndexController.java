@@ -1,7 +1,6 @@
 package io.distributedlock.recipes.security;
 
 import java.time.Instant;
-import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.job.JobOperations;
 
@@ -22,11 +21,11 @@ class SearchIndexController {
 	}
 
 	@PostMapping("/admin/search-index/runs")
-	CompletableFuture<Instant> start(Authentication user) {
+	Instant start(Authentication user) {
 		if (user == null || !AuthorityUtils.authorityListToSet(user.getAuthorities()).contains("ROLE_ADMIN")) {
 			throw new ResponseStatusException(HttpStatus.FORBIDDEN);
 		}
-		return this.jobs.start("search-index");
+		return this.jobs.start("search-index").join(); // in WebFlux, return the future
 	}
 
 }

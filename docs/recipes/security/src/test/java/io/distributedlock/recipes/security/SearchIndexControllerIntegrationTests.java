@@ -33,11 +33,14 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.http.HttpHeaders;
+import org.springframework.http.HttpStatus;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.security.config.Customizer;
 import org.springframework.security.config.annotation.web.builders.HttpSecurity;
 import org.springframework.security.config.web.server.ServerHttpSecurity;
+import org.springframework.security.core.Authentication;
+import org.springframework.security.core.authority.AuthorityUtils;
 import org.springframework.security.core.userdetails.MapReactiveUserDetailsService;
 import org.springframework.security.core.userdetails.User;
 import org.springframework.security.core.userdetails.UserDetails;
@@ -46,6 +49,7 @@ import org.springframework.security.web.SecurityFilterChain;
 import org.springframework.security.web.server.SecurityWebFilterChain;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.server.ResponseStatusException;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -170,12 +174,13 @@ class SearchIndexControllerIntegrationTests {
 	@Configuration(proxyBeanMethods = false)
 	@EnableAutoConfiguration
 	@EnableScheduling
-	@Import({ SearchIndex.class, SearchIndexController.class, SearchController.class })
+	@Import({ SearchIndex.class, SearchController.class })
 	static class Search {
 
 	}
 
 	@Configuration(proxyBeanMethods = false)
+	@Import(SearchIndexController.class)
 	static class ServletSecurity {
 
 		@Bean
@@ -193,7 +198,30 @@ class SearchIndexControllerIntegrationTests {
 
 	}
 
+	/**
+	 * The printed controller, changed as its comment says.
+	 */
+	@RestController
+	static class ReactiveController {
+
+		private final JobOperations jobs;
+
+		ReactiveController(JobOperations jobs) {
+			this.jobs = jobs;
+		}
+
+		@PostMapping(RUNS)
+		CompletableFuture<Instant> start(Authentication user) {
+			if (user == null || !AuthorityUtils.authorityListToSet(user.getAuthorities()).contains("ROLE_ADMIN")) {
+				throw new ResponseStatusException(HttpStatus.FORBIDDEN);
+			}
+			return this.jobs.start("search-index");
+		}
+
+	}
+
 	@Configuration(proxyBeanMethods = false)
+	@Import(ReactiveController.class)
 	static class ReactiveSecurity {
 
 		@Bean
