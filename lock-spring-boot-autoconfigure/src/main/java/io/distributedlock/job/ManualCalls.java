@@ -65,20 +65,26 @@ public final class ManualCalls {
 	}
 
 	/**
-	 * Return what to log if a run that begins now succeeds, or null if there is nothing.
+	 * Return what to do if a run that begins now succeeds, or null if there is nothing.
 	 * @param runs the record, before the run has changed it
 	 */
-	@Nullable Runnable onSuccess(String key, Firing firing, OwedRuns runs) {
-		OptionalLong due = (isManual(firing) && runs.job().hasRetryFor()) ? runs.job().dueTimeToRetry(runs.now())
+	@Nullable Runnable onSuccess(JobRun run, OwedRuns runs) {
+		OptionalLong due = (isManual(run.firing()) && runs.job().hasRetryFor()) ? runs.job().dueTimeToRetry(runs.now())
 				: OptionalLong.empty();
 		if (due.isEmpty() || !runs.isOwed(due.getAsLong())) {
 			return null;
 		}
-		return () -> this.warnings.warn(logger,
-				("A manual invocation of job '%s' has succeeded, which ends the retries for its due time %s, although "
-						+ "it did not run for that time. If that work is missing, call JobOperations.start.")
-					.formatted(key, Instant.ofEpochMilli(due.getAsLong())),
-				"manual " + key);
+		boolean begun = runs.hasBegun(due.getAsLong());
+		return () -> {
+			// A scheduler that is merely late still runs the due time
+			if (begun || run.history().tasks().noneMatch((task) -> task.firstPending(runs.now()).equals(due))) {
+				this.warnings.warn(logger,
+						("A manual invocation of job '%s' has succeeded, so there are no further retries for its due time "
+								+ "%s, although it did not run for that time. If that work is missing, call JobOperations.start.")
+							.formatted(run.key(), Instant.ofEpochMilli(due.getAsLong())),
+						"manual " + run.key());
+			}
+		};
 	}
 
 }

@@ -39,14 +39,7 @@ final class StartRequest {
 
 	private final AtomicBoolean decided = new AtomicBoolean();
 
-	private final CompletableFuture<Instant> answer = new CompletableFuture<>() {
-
-		@Override
-		public boolean cancel(boolean interrupt) {
-			return decide() ? super.cancel(interrupt) : isCancelled();
-		}
-
-	};
+	private final Answer answer = new Answer();
 
 	private final JobRegistry jobs;
 
@@ -123,7 +116,7 @@ final class StartRequest {
 		if (holder != null && !JobRegistry.isIdle(snapshot, holder)) {
 			throw busy(
 					(record.has(JobRecord.END) && record.isLockedBy(holder))
-							? "its last run keeps the lock, as during minHold" : "it is running",
+							? "its last run has only just ended, or is in its minHold" : "it is running",
 					LockTemplate.describe(holder, null));
 		}
 		if (this.jobs.hungRuns().isWorking(this.name, this.tasks)) {
@@ -173,6 +166,9 @@ final class StartRequest {
 	}
 
 	private @Nullable String obstacle(OwedRuns runs, @Nullable Duration minHold) {
+		if (!isOpen()) {
+			return "the request has ended";
+		}
 		// A short run may even have ended before the first reading
 		if (!runs.record().text(JobRecord.OWNER).equals(this.previousOwner)
 				|| (runs.lastStart() > this.requestTime && runs.lastStart() <= runs.now())) {
@@ -181,10 +177,12 @@ final class StartRequest {
 		if (this.firing.kind() != Kind.CRON) {
 			return null;
 		}
-		// A success would count for the next due time, and a minHold would shut that out
-		long now = Math.max(runs.now(), this.firing.localTime());
+		// A success would count for the next due time, and a minHold would shut that out.
+		// Even a refused run has the lock for a moment, so it must not come too close
+		long now = Math.max(runs.now(), this.firing.localTime())
+				+ DueTimeClaims.tolerance(this.nextCron - this.firing.due());
 		if (now >= this.nextCron || runs.hasBegun(this.nextCron)) {
-			return "its next due time has come, here or by the clock of the store or another instance";
+			return "its next due time has come or is imminent, here or by the clock of the store or another instance";
 		}
 		if (minHold != null && now + minHold.toMillis() >= this.nextCron) {
 			return "its next due time would fall into the minHold of this run";
@@ -207,12 +205,7 @@ final class StartRequest {
 		written
 			.thenRun(() -> logger
 				.info("Job '%s' is started on request for its due time %s".formatted(this.name, this.firing.dueTime())))
-			.whenCompleteAsync((done, failure) -> {
-				if (failure != null) {
-					this.answer.completeExceptionally(Futures.unwrap(failure));
-				}
-				this.answer.complete(this.firing.dueTime());
-			}, OutageRetry.CHECKS);
+			.whenComplete((done, failure) -> this.answer.give(failure));
 		return written;
 	}
 
@@ -256,7 +249,7 @@ final class StartRequest {
 					"it has not begun within %d s. Its scheduler or executor is busy, or an aspect has skipped it"
 						.formatted(LIMIT.toSeconds()))));
 		}
-		// The caller may complete the future itself, as with orTimeout
+		// The caller may have completed the future, as with completeOnTimeout
 		return !this.decided.get() && !this.answer.isDone();
 	}
 
@@ -266,7 +259,7 @@ final class StartRequest {
 
 	private @Nullable Void fail(Throwable failure) {
 		if (decide()) {
-			OutageRetry.CHECKS.execute(() -> this.answer.completeExceptionally(Futures.unwrap(failure)));
+			this.answer.give(failure);
 		}
 		return null;
 	}
@@ -278,6 +271,29 @@ final class StartRequest {
 	private String notStarted(String reason) {
 		return "Job '%s' is not started for its due time %s, because %s. Check its status before you try again."
 			.formatted(LockException.printable(this.name), this.firing.dueTime(), reason);
+	}
+
+	/**
+	 * The caller's future. The caller can fail it, as with {@code orTimeout}, only while
+	 * that still keeps the job from running.
+	 */
+	private final class Answer extends CompletableFuture<Instant> {
+
+		@Override
+		public boolean cancel(boolean interrupt) {
+			return decide() ? super.cancel(interrupt) : isCancelled();
+		}
+
+		@Override
+		public boolean completeExceptionally(Throwable failure) {
+			return decide() && super.completeExceptionally(failure);
+		}
+
+		void give(@Nullable Throwable failure) {
+			OutageRetry.CHECKS.execute((failure != null) ? () -> super.completeExceptionally(Futures.unwrap(failure))
+					: () -> complete(StartRequest.this.firing.dueTime()));
+		}
+
 	}
 
 }

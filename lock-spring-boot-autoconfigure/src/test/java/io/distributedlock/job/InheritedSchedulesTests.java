@@ -105,6 +105,16 @@ class InheritedSchedulesTests {
 	}
 
 	@Test
+	void overriddenScheduleThatIsDisabledGetsNoWarning() {
+		Instance instance = this.world.add();
+		instance.context.registerBean(HeirOfDisabled.class);
+		instance.context.refresh();
+		instance.context.getBean(HeirOfDisabled.class).run();
+		assertThat(status(instance).outcome()).isEqualTo("succeeded");
+		assertThat(this.log.warnings()).isEmpty();
+	}
+
+	@Test
 	void retryForOnAnOverriddenScheduleStartsAndNamesTheCause() {
 		Instance instance = this.world.add("distributed-lock.locks.job.retry-for=1h");
 		startWithCaller(instance, OfClass.class);
@@ -253,6 +263,23 @@ class InheritedSchedulesTests {
 		@ScheduledLock(name = "job")
 		Optional<String> run() {
 			return Optional.of("done");
+		}
+
+	}
+
+	static class HeirOfDisabled extends DisabledJob {
+
+		@Override
+		void run() {
+		}
+
+	}
+
+	static class DisabledJob {
+
+		@Scheduled(cron = Scheduled.CRON_DISABLED)
+		@ScheduledLock(name = "job")
+		void run() {
 		}
 
 	}

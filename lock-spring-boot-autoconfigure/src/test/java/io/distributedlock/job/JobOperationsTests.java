@@ -184,7 +184,7 @@ class JobOperationsTests {
 	void minHoldRefusesAStartAndMustNotShutOutTheNextRun() {
 		Instance instance = add("distributed-lock.locks.job.min-hold=10m");
 		this.world.until(5);
-		assertBusy(start(instance), "as during minHold");
+		assertBusy(start(instance), "is in its minHold");
 		this.world.skipTo(DAY - 10);
 		assertBusy(start(instance), "would fall into the minHold");
 		this.world.until(DAY);
@@ -229,6 +229,18 @@ class JobOperationsTests {
 		};
 		assertBusy(start(b), "another run has begun since the request");
 		assertThat(this.dueTimes).containsExactly(SIX, SIX);
+	}
+
+	@Test
+	void requestJustBeforeTheNextDueTimeIsRefusedWithoutTakingTheLock() {
+		Instance instance = add();
+		this.world.skipSeconds(59);
+		CompletableFuture<Instant> answer = request(instance);
+		int reads = this.world.reads.get();
+		instance.act();
+		assertBusy(answer, "is imminent");
+		assertThat(this.world.reads).as("with no reading under the lock").hasValue(reads + 1);
+		assertThat(this.dueTimes).isEmpty();
 	}
 
 	@Test
@@ -312,7 +324,10 @@ class JobOperationsTests {
 		assertThat(this.dueTimes).isEmpty();
 		assertThat(operations(instance).statuses().get(0).outcome()).isEqualTo("none");
 		CompletableFuture<Instant> claiming = request(instance);
-		this.world.beforeNextWrite = () -> assertThat(claiming.cancel(false)).isFalse();
+		this.world.beforeNextWrite = () -> {
+			assertThat(claiming.cancel(false)).isFalse();
+			assertThat(claiming.completeExceptionally(new TimeoutException())).isFalse();
+		};
 		instance.act();
 		assertThat(claiming).succeedsWithin(PATIENCE);
 		assertThat(this.dueTimes).hasSize(1);
@@ -431,7 +446,23 @@ class JobOperationsTests {
 		work.run();
 		assertThat(this.log.warnings()).singleElement()
 			.asString()
-			.contains("job 'job'", "ends the retries for its due time 2026-12-02T06:00:00Z", "JobOperations.start");
+			.contains("job 'job'", "no further retries for its due time 2026-12-02T06:00:00Z", "JobOperations.start");
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "true, 0", "false, 1" })
+	void manualSuccessBeforeAnyRunWarnsUnlessTheSchedulerIsMerelyLate(boolean late, int warnings) {
+		Instance instance = add("retry-for=6h");
+		this.world.until(0);
+		this.world.skipTo(DAY + 1);
+		if (!late) {
+			instance.context.close();
+			instance = add("retry-for=6h");
+		}
+		instance.context.getBean(Work.class).run();
+		this.world.until(DAY + 10);
+		assertThat(this.dueTimes.contains(minute(DAY))).isEqualTo(late);
+		assertThat(this.log.warnings()).hasSize(warnings);
 	}
 
 	private Instance add(String... properties) {
