@@ -28,7 +28,7 @@ class TopUpJob {
 				Status ifUnknown = topUp.created.isBefore(yesterday) ? Status.FAILED : Status.PENDING;
 				this.ledger.settle(topUp.id, topUp.walletId, this.provider.find(topUp.id).orElse(ifUnknown));
 			}
-			catch (RuntimeException ex) { // one bad row must not block the others
+			catch (RuntimeException ex) { // one bad row must not end the loop
 				LoggerFactory.getLogger(TopUpJob.class).error("Could not settle {}", topUp.id, ex);
 			}
 		}
