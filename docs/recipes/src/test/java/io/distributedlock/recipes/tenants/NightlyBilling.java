@@ -30,8 +30,8 @@ class NightlyBilling {
 	@Scheduled(cron = "0 0 5 * * *", zone = "UTC")
 	@ScheduledLock(name = "nightly-billing", retryFor = "6h")
 	void billAll() {
-		Instant due = DueTime.current().orElseThrow(); // to rerun, use
-														// JobOperations.start
+		// to rerun, use JobOperations.start
+		Instant due = DueTime.current().orElseThrow();
 		billDay(LocalDate.ofInstant(due, ZoneOffset.UTC));
 	}
 

@@ -34,8 +34,8 @@ class Billing {
 	@Scheduled(cron = "0 0 5,11,17 * * *", zone = "Europe/Vienna")
 	@ScheduledLock(name = "billing")
 	void bill() throws JobExecutionException { // each chunk must be idempotent
-		Instant due = DueTime.current().orElseThrow(); // to rerun, use
-														// JobOperations.start
+		// to rerun, use JobOperations.start
+		Instant due = DueTime.current().orElseThrow();
 		LocalDate day = LocalDate.ofInstant(due, ZoneId.of("Europe/Vienna"));
 		JobParameters parameters = new JobParametersBuilder().addLocalDate("day", day).toJobParameters();
 		JobExecution last = this.repository.getLastJobExecution(this.job.getName(), parameters);
