@@ -36,6 +36,7 @@ import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.scheduling.annotation.Scheduled;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.awaitility.Awaitility.await;
@@ -349,7 +350,7 @@ class JobOperationsTests {
 			this.world.skipTo(10);
 			instance.scheduler.entries.stream()
 				.filter((entry) -> minute(10).equals(entry.due))
-				.forEach((entry) -> CompletableFuture.runAsync(entry::fire).join());
+				.forEach((entry) -> onAnotherThread(entry::fire));
 		});
 		start(instance);
 		this.world.until(20);
@@ -412,7 +413,7 @@ class JobOperationsTests {
 		this.script.add(() -> {
 			other.act();
 			assertThat(this.log.messages()).noneMatch((line) -> line.contains("skips a manual"));
-			CompletableFuture.runAsync(work::run).thenRun(work::run).join();
+			onAnotherThread(work::run);
 			Work elsewhere = other.context.getBean(Work.class);
 			elsewhere.run();
 			elsewhere.run();
@@ -441,7 +442,7 @@ class JobOperationsTests {
 		work.run();
 		this.script.addAll(List.of(FAILS, FAILS));
 		this.world.until(DAY);
-		assertThat(CompletableFuture.runAsync(work::run)).failsWithin(PATIENCE);
+		assertThatExceptionOfType(PlannedFailure.class).isThrownBy(work::run);
 		assertThat(this.log.warnings()).isEmpty();
 		work.run();
 		assertThat(this.log.warnings()).singleElement()
@@ -484,6 +485,14 @@ class JobOperationsTests {
 			}
 		});
 		return instance;
+	}
+
+	/**
+	 * The common pool would not do: it can run the task on the joining thread, which
+	 * holds the lock.
+	 */
+	private static void onAnotherThread(Runnable task) {
+		CompletableFuture.runAsync(task, (started) -> new Thread(started).start()).join();
 	}
 
 	private static Instant minute(int minute) {
