@@ -1,12 +1,12 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 
 import io.distributedlock.LockAlreadyHeldException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.PrintableLog;
+import io.distributedlock.internal.Warnings;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +30,7 @@ final class Reentrancy {
 
 	private final CoroutineReentry coroutineReentry = new CoroutineReentry();
 
-	private final AtomicBoolean warned = new AtomicBoolean();
+	private final Warnings warnings = new Warnings();
 
 	Reentrancy(ThreadLeases threadLeases, LeaseOperations leases, LockClock clock) {
 		this.threadLeases = threadLeases;
@@ -62,7 +62,7 @@ final class Reentrancy {
 		if ((!inUse && isOccupied(lease)) || !lease.enter()) {
 			return null;
 		}
-		if (leftBehind && this.warned.compareAndSet(false, true)) {
+		if (leftBehind && this.warnings.isFirst("left behind")) {
 			logger.warn(("A task has entered lock '%s' without waiting, because an earlier task of its thread '%s' has "
 					+ "not released it. If that task has handed its lease to another thread, or has left it to expire, "
 					+ "call detach() on the lease right after acquiring it. Otherwise the lock does not keep later tasks "

@@ -104,23 +104,21 @@ final class OwedRunRetry {
 	}
 
 	/**
-	 * Log until when a failed run is retried, if an attempt can follow it.
+	 * Return whether an attempt can follow a failed run.
 	 * @param runs the record with the end of that run
-	 * @param logs false to only answer
-	 * @return whether one can
 	 */
-	boolean announce(long due, OwedRuns runs, boolean logs) {
-		long end = this.job.endOfRetries(due);
+	boolean canFollow(long due, OwedRuns runs) {
 		Duration limit = this.jobs.holdLimit(this.spec);
-		if (hasTasks() && runs.isOwed(due) && runs.pauseEnd(due) < end
-				&& (limit == null || !runs.mayHaveExceeded(due, limit, runs.now()))) {
-			if (logs) {
-				logger.info("Job '%s' has failed for its due time %s, and is retried until %s"
-					.formatted(this.spec.key(), Instant.ofEpochMilli(due), Instant.ofEpochMilli(end)));
-			}
-			return true;
-		}
-		return false;
+		return hasTasks() && runs.isOwed(due) && runs.pauseEnd(due) < this.job.endOfRetries(due)
+				&& (limit == null || !runs.mayHaveExceeded(due, limit, runs.now()));
+	}
+
+	/**
+	 * Log until when a failed run is retried.
+	 */
+	void announce(long due) {
+		logger.info("Job '%s' has failed for its due time %s, and is retried until %s".formatted(this.spec.key(),
+				Instant.ofEpochMilli(due), Instant.ofEpochMilli(this.job.endOfRetries(due))));
 	}
 
 	synchronized void close() {
