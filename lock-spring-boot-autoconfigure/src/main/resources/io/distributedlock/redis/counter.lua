@@ -1,4 +1,5 @@
--- The counter key of a lock on one Redis: a string with the last fencing token given out. Needs token.lua and these constants:
+-- The counter key of a lock on one Redis: a string with the last fencing token given out. Needs portable.lua, token.lua and
+-- these constants:
 --
 -- fence_ttl  shortest time to live of a counter key, in milliseconds
 -- tokens     number of fencing tokens of a grant
@@ -37,7 +38,7 @@ local function take_tokens(counter_key, ttl)
     local token = first + tokens - 1
     known_first, known_counter = first, string.format('%d%09d', math.floor(token / 1000000000), token % 1000000000)
   end
-  local last = token_in(call('SET', counter_key, known_counter, 'PX', keep, 'GET'))
+  local last = token_in(set_and_get(counter_key, known_counter, keep))
   if last and last >= first then
     first = last + 1
     -- Tokens taken faster than one per microsecond run ahead of the clock. The counter key must not expire before the time has

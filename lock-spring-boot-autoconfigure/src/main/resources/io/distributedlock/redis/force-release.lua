@@ -8,6 +8,7 @@
 --
 -- Returns what the lock was before, in the form of inspect.lua, but without waiters.
 
+-- include portable.lua
 -- include token.lua
 -- include counter.lua
 -- include hand-over.lua
@@ -20,7 +21,7 @@ if not holder then
   return {false, 0, 0, 0}
 end
 local holders = limit_of(holder)
-  and readable(redis.pcall('ZRANGE', KEYS[4], '(' .. math.floor(now() / 1000), '+inf', 'BYSCORE')) or {}
+  and readable(range_by_score(redis.pcall, KEYS[4], '(' .. math.floor(now() / 1000), '+inf')) or {}
 local before = {
   holder, call('PTTL', KEYS[1]), token_in(readable(redis.pcall('GET', KEYS[2]))) or 0, now(), 0, {},
   {unpack(holders, 1, math.min(#holders, tonumber(ARGV[1])))}

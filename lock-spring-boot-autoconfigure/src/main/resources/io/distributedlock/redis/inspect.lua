@@ -9,6 +9,7 @@
 -- Returns {owner ID of the holder or nil, milliseconds left to the holder, last fencing token or 0, time in microseconds, number
 -- of waiters, the first of them, other holders}.
 
+-- include portable.lua
 -- include token.lua
 -- include look.lua
 -- include limit.lua
@@ -26,7 +27,7 @@ end
 local others = {}
 if holder and limit_of(holder) then
   local now = time[1] * 1000 + math.floor(time[2] / 1000)
-  others = readable(redis.pcall('ZRANGE', KEYS[4], '(' .. now, '+inf', 'BYSCORE', 'LIMIT', 0, ARGV[1])) or {}
+  others = readable(range_by_score(redis.pcall, KEYS[4], '(' .. now, '+inf', 'LIMIT', 0, ARGV[1])) or {}
 end
 return {
   holder,

@@ -9,6 +9,7 @@
 --
 -- Returns 1 if the owner held the lock, otherwise 0.
 
+-- include portable.lua
 -- include token.lua
 -- include counter.lua
 -- include hand-over.lua

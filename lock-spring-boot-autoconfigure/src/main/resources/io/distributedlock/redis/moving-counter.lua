@@ -6,6 +6,7 @@
 --
 -- Returns {first token taken, or else the last one given out or 0, time in microseconds}.
 
+-- include portable.lua
 -- include token.lua
 -- include counter.lua
 

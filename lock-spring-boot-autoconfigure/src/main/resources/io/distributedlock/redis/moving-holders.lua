@@ -7,6 +7,8 @@
 --
 -- Returns 1 if the owner was one of them, otherwise 0.
 
+-- include portable.lua
+
 local holders, action, owner, ttl = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
 if action == 'clear' then
   redis.call('DEL', holders)
@@ -16,13 +18,17 @@ end
 redis.call('ZREM', holders, '')
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if tonumber(redis.call('ZADD', holders, 'XX', 'INCR', '0', owner) or 0) <= now then
+if score_of(holders, owner) <= now then
   return 0
 end
 if action == 'release' then
   redis.call('ZREM', holders, owner)
 else
-  redis.call('ZADD', holders, action == 'renew' and 'GT' or 'XX', now + ttl, owner)
+  if action == 'renew' then
+    raise_score(holders, now + ttl, owner)
+  else
+    redis.call('ZADD', holders, 'XX', now + ttl, owner)
+  end
   redis.call('PEXPIRE', holders, math.max(redis.call('PTTL', holders), tonumber(ttl)))
 end
 return 1

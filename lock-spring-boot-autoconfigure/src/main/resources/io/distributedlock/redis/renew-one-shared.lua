@@ -7,17 +7,17 @@
 --
 -- Returns 1 if the owner is one of the holders, otherwise 0.
 
+-- include portable.lua
 -- include limit.lua
 
 local holder = redis.call('GET', KEYS[1])
 if holder ~= ARGV[1] then
   local time = redis.call('TIME')
   local now = time[1] * 1000 + math.floor(time[2] / 1000)
-  if not holder or not limit_of(holder)
-    or tonumber(redis.call('ZADD', KEYS[2], 'XX', 'INCR', '0', ARGV[1]) or 0) <= now then
+  if not holder or not limit_of(holder) or score_of(KEYS[2], ARGV[1]) <= now then
     return 0
   end
-  redis.call('ZADD', KEYS[2], 'GT', now + ARGV[2], ARGV[1])
+  raise_score(KEYS[2], now + ARGV[2], ARGV[1])
 end
 local left = math.max(redis.call('PTTL', KEYS[1]), tonumber(ARGV[2]))
 redis.call('PEXPIRE', KEYS[1], left)

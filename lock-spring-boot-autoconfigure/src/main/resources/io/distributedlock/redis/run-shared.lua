@@ -14,6 +14,7 @@
 -- 0, or {message} if that failed.
 
 -- include uncontended.lua
+-- include portable.lua
 -- include token.lua
 -- include counter.lua
 -- include hand-over.lua

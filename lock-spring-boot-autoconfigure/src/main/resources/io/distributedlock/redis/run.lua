@@ -13,6 +13,7 @@
 -- the list around it.)
 
 -- include uncontended.lua
+-- include portable.lua
 -- include token.lua
 -- include counter.lua
 -- include hand-over.lua

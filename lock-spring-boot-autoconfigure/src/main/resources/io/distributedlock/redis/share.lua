@@ -1,5 +1,5 @@
 -- Functions for owners that accept others: shared locks and permits. They use only commands that exclusive locks use, too, so that
--- the Redis user needs no extra permissions.
+-- the Redis user needs no extra permissions from Redis 6.2 on.
 --
 -- The string of the lock has the holder whose lease ends last. The others are in the sorted set `holders`, by the end of their
 -- leases in milliseconds since 1970.
@@ -10,9 +10,11 @@ local function millis()
   return math.floor(now() / 1000)
 end
 
--- Returns the score of a member of a sorted set, or false. (ZADD with these options changes nothing.)
-local function score(set, member)
-  return call('ZADD', set, 'XX', 'INCR', '0', member)
+-- Returns whether a waiter has its turn and has not asked yet, so that the lock is only kept for it. It is then the first in the queue,
+-- with a score of 0.
+local function has_turn(queue, owner)
+  local first = call('ZRANGE', queue, '0', '0', 'WITHSCORES')
+  return first[1] == owner and tonumber(first[2]) == 0
 end
 
 -- The lock that the previous action of this script has left shared and without waiters, the owner in its string, and the first
@@ -30,31 +32,30 @@ local function look(lock, queue)
   end
   known_token = nil
   local last, waiters = call('GET', lock), call('EXISTS', queue) == 1
-  -- With a score of 0, a waiter has not asked yet, and the lock is only kept for it
-  local shared = last and limit_of(last) and not (waiters and score(queue, last) == '0')
+  local shared = last and limit_of(last) and not (waiters and has_turn(queue, last))
   return last, shared, waiters
 end
 
 -- Returns the first waiter that has no place yet and its score, or an empty list.
 local function first_waiter(queue)
-  return call('ZRANGE', queue, '(0', '+inf', 'BYSCORE', 'LIMIT', '0', '1', 'WITHSCORES')
+  return range_by_score(call, queue, '(0', '+inf', 'LIMIT', '0', '1', 'WITHSCORES')
 end
 
 -- Returns whether an owner is one of the other holders.
 local function is_in(holders, owner)
-  return tonumber(score(holders, owner) or 0) > millis()
+  return score_of(holders, owner) > millis()
 end
 
 local function has_room(holders, limit)
   return limit == math.huge
-    or not call('ZRANGE', holders, '(' .. millis(), '+inf', 'BYSCORE', 'LIMIT', limit - 2, '1')[1]
+    or not range_by_score(call, holders, '(' .. millis(), '+inf', 'LIMIT', limit - 2, '1')[1]
 end
 
 -- Lets the lease of one of the other holders end after a time in milliseconds, unless it ends later. Holders whose leases have ended
 -- make room: otherwise the set would grow as long as the lock is held.
 local function add(holders, owner, left)
-  call('ZADD', holders, 'GT', millis() + left, owner)
-  local ended = call('ZRANGE', holders, '-inf', millis(), 'BYSCORE', 'LIMIT', '0', '100')
+  raise_score(holders, millis() + left, owner)
+  local ended = range_by_score(call, holders, '-inf', millis(), 'LIMIT', '0', '100')
   if ended[1] then
     call('ZREM', holders, unpack(ended))
   end
@@ -73,7 +74,7 @@ local newest, newest_ttl
 local function hold(lock, holders, last, owner, ttl)
   if last and last == newest and last ~= owner and tonumber(ttl) == newest_ttl then
     -- Both leases begin in this script and are equally long, so the string can stay
-    call('ZADD', holders, 'GT', millis() + ttl, owner)
+    raise_score(holders, millis() + ttl, owner)
     call('PEXPIRE', holders, ttl)
     return last
   end
@@ -137,13 +138,13 @@ local function admit(lock, queue, holders, asker)
   if not shared then
     return 0
   end
-  local missing = call('ZRANGE', queue, -millis(), '0', 'BYSCORE', 'LIMIT', '0', '1000')
+  local missing = range_by_score(call, queue, -millis(), '0', 'LIMIT', '0', '1000')
   if missing[1] then
     call('ZREM', queue, unpack(missing))
   end
   local kept = 0
   for _ = 1, missing[1] and 1000 or wave do
-    if call('ZRANGE', queue, '-inf', '(0', 'BYSCORE', 'LIMIT', wave - 1, '1')[1] then
+    if range_by_score(call, queue, '-inf', '(0', 'LIMIT', wave - 1, '1')[1] then
       return kept
     end
     local first = first_waiter(queue)
@@ -182,7 +183,7 @@ local function share(lock, counter_key, queue, holders, owner, ttl, action)
       return last == owner or free and has_room(holders, limit) or is_in(holders, owner)
     end
     if not may_join() then
-      if waiters and tonumber(score(queue, owner) or 0) < 0 then
+      if waiters and score_of(queue, owner) < 0 then
         -- It had a place, but asks too late. It gets its old place in the queue
         call('ZREM', queue, owner)
       end
@@ -193,7 +194,7 @@ local function share(lock, counter_key, queue, holders, owner, ttl, action)
       if not may_join() then
         local next_end = limit < math.huge
           and first_waiter(queue)[1] == owner
-          and call('ZRANGE', holders, '(' .. millis(), '+inf', 'BYSCORE', 'LIMIT', '0', '1', 'WITHSCORES')[2]
+          and range_by_score(call, holders, '(' .. millis(), '+inf', 'LIMIT', '0', '1', 'WITHSCORES')[2]
         busy[2] = next_end and next_end - millis() or busy[2]
         return busy
       end
@@ -201,7 +202,7 @@ local function share(lock, counter_key, queue, holders, owner, ttl, action)
     last = hold(lock, holders, last, owner, ttl)
     if known_token and ttl - fence_ttl <= 0 then
       token = known_token + tokens
-      call('SET', counter_key, token + tokens - 1, 'KEEPTTL')
+      set_keeping_ttl(counter_key, token + tokens - 1)
     else
       token = take_tokens(counter_key, ttl)
     end

@@ -58,6 +58,14 @@ if contended == 0 then
       end
       local life = long_ttl and ttl or fence_ttl
       local before = try('SET', counter_key, last_token, 'PX', life, 'GET')
+      if before and before.err then
+        -- Two commands before Redis 6.2, as in set_and_get of portable.lua
+        before = try('GET', counter_key)
+        if type(before) ~= 'table' then
+          set = try('SET', counter_key, last_token, 'PX', life)
+          before = set.err and set or before
+        end
+      end
       if before and (tonumber(before) or first_token) >= first_token then
         -- The counter key is ahead of the clock, or holds something else: undo both writes, and leave it to take_tokens
         if type(before) == 'string' then

@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -12,6 +13,8 @@ import java.util.stream.Stream;
 import io.distributedlock.testsupport.RedisServerProcess;
 
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+
+import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * The Redis user that {@code docs/redis.md} recommends, with the rules from that
@@ -52,7 +55,7 @@ final class DocumentedUser {
 	 */
 	static void create(RedisServerProcess server, String... more) {
 		server.cli("ACL", "DELUSER", NAME);
-		server.cli(Stream.concat(Stream.of(rules("on")), Stream.of(">" + PASSWORD)).toArray(String[]::new));
+		server.cli(Stream.concat(rulesFor(server), Stream.of(">" + PASSWORD)).toArray(String[]::new));
 		if (more.length > 0) {
 			server.cli(Stream.concat(Stream.of("ACL", "SETUSER", NAME), Stream.of(more)).toArray(String[]::new));
 		}
@@ -68,6 +71,20 @@ final class DocumentedUser {
 		configuration.setUsername(NAME);
 		configuration.setPassword(PASSWORD);
 		return new RedisLockStore(TestStores.factory(configuration), "lock:", Duration.ofSeconds(60));
+	}
+
+	/**
+	 * Return the rules for locking, changed as the document says if the server is Redis
+	 * 6.0.
+	 */
+	private static Stream<String> rulesFor(RedisServerProcess server) {
+		Stream<String> rules = Stream.of(rules("on"));
+		if (!server.info("server").get("redis_version").startsWith("6.0.")) {
+			return rules;
+		}
+		assertThat(DOCUMENT).content(StandardCharsets.UTF_8)
+			.contains("replace `resetchannels` and the `&` rule with `+zrangebyscore`");
+		return Stream.concat(rules.filter((rule) -> !rule.matches("resetchannels|&.*")), Stream.of("+zrangebyscore"));
 	}
 
 	private static String[] rules(String first) {

@@ -296,12 +296,13 @@ class SharedLocksIntegrationTests {
 	void leaseIsNotShortenedWhenRedisStandsStillInAScript() throws IOException {
 		StringBuilder script = new StringBuilder(
 				"local channels, fence_ttl, tokens, turn = 'grants:', '200', 64, 200\n");
-		for (String name : List.of("token", "counter", "hand-over", "acquire", "limit", "share")) {
+		for (String name : List.of("portable", "token", "counter", "hand-over", "acquire", "limit", "share")) {
 			script.append(new ClassPathResource(name + ".lua", getClass()).getContentAsString(StandardCharsets.UTF_8));
 		}
 		script.append("now() for _ = 1, 5e6 do end share(KEYS[1], KEYS[2], KEYS[3], KEYS[4], ARGV[1], '60000', 'try')");
 		long end = System.currentTimeMillis() + LONG.toMillis();
-		this.redis.cli("SET", KEY, owner("a~2"), "PXAT", Long.toString(end));
+		this.redis.cli("SET", KEY, owner("a~2"));
+		this.redis.cli("PEXPIREAT", KEY, Long.toString(end));
 		this.redis.cli("EVAL", script.toString(), "4", KEY, KEY + ":fence", KEY + ":queue", KEY + ":holders",
 				owner("b~2"));
 		assertThat(Double.parseDouble(String.valueOf(this.redis.cli("ZSCORE", KEY + ":holders", owner("a~2")))))

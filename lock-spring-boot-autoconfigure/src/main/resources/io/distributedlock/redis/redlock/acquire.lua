@@ -29,7 +29,14 @@ local counter_key = lock .. ':fence'
 local free = redis.call('SET', lock, owner, 'NX', 'PX', ttl)
 local latest
 if free then
-  latest = redis.call('SET', counter_key, last, 'PX', fence_ttl, 'GET')
+  latest = redis.pcall('SET', counter_key, last, 'PX', fence_ttl, 'GET')
+  if latest and latest.err then
+    -- Two commands before Redis 6.2, as in set_and_get of portable.lua. Before 5.0, a write after TIME fails. Such a node cannot
+    -- renew a lease, so this TIME keeps it from voting
+    redis.call('TIME')
+    latest = redis.call('GET', counter_key)
+    redis.call('SET', counter_key, last, 'PX', fence_ttl)
+  end
   -- Numbers of the same length are in the same order as text. With a plus sign it is longer, as all times since
   -- September 2001 have 16 digits
   if not latest or (#latest == #last and latest < last) then
@@ -40,6 +47,7 @@ end
 -- The rest is for a lock that is not free, that may have waiters, or whose counter key is not below the
 -- proposed tokens.
 
+-- include portable.lua
 -- include token.lua
 -- include look.lua
 -- include redlock/counter.lua

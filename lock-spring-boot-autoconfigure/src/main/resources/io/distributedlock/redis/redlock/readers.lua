@@ -19,8 +19,7 @@ end
 local function score(set, owner)
   -- A full server refuses to add anything, unless the script has removed something before, even if that was not there
   redis.call('ZREM', set, 'nobody')
-  -- This changes nothing, and needs only the permissions that exclusive owners need
-  return tonumber(redis.call('ZADD', set, 'XX', 'INCR', '0', owner) or 0)
+  return score_of(set, owner)
 end
 
 local function millis()
@@ -37,10 +36,10 @@ end
 local function read(lock, owner, ttl)
   local longest = math.max(redis.call('PTTL', lock), tonumber(ttl))
   redis.call('SET', lock, readers, 'PX', longest)
-  redis.call('ZADD', lock .. ':readers', 'GT', millis() + ttl, owner)
+  raise_score(lock .. ':readers', millis() + ttl, owner)
   redis.call('PEXPIRE', lock .. ':readers', longest)
   redis.call('PEXPIRE', lock .. ':votes', longest)
-  local over = redis.call('ZRANGE', lock .. ':readers', '-inf', millis(), 'BYSCORE', 'LIMIT', 0, 100)
+  local over = range_by_score(redis.call, lock .. ':readers', '-inf', millis(), 'LIMIT', 0, 100)
   if over[1] then
     redis.call('ZREM', lock .. ':readers', unpack(over))
     redis.call('ZREM', lock .. ':votes', unpack(over))
@@ -52,7 +51,7 @@ local function read_on(lock, owner, ttl, token)
   local held = reads(lock, owner)
   if held then
     read(lock, owner, ttl)
-    redis.call('ZADD', lock .. ':votes', 'GT', tonumber(token) or 0, owner)
+    raise_score(lock .. ':votes', tonumber(token) or 0, owner)
   end
   return held
 end

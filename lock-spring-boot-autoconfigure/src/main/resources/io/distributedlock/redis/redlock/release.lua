@@ -19,6 +19,7 @@ end
 
 -- The rest is for a lock that the owner does not hold or that has waiters.
 
+-- include portable.lua
 -- include token.lua
 -- include look.lua
 -- include redlock/counter.lua

@@ -10,6 +10,7 @@
 --
 -- Returns a list with 1 for each owner that has the vote, otherwise 0.
 
+-- include portable.lua
 -- include token.lua
 -- include look.lua
 -- include redlock/counter.lua

@@ -4,6 +4,7 @@
 -- ARGV[1]  the name of the other script: acquire, withdraw, release, keep or restore
 -- ARGV     its arguments
 
+-- include portable.lua
 -- include token.lua
 -- include look.lua
 -- include redlock/counter.lua

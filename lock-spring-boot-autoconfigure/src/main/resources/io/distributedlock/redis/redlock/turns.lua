@@ -17,7 +17,7 @@ end
 -- Notes that an instance is alive, with its lag: the milliseconds that it needs because it is far from the nodes. Returns whether
 -- it counted as alive before.
 local function note_alive(instance, lag)
-  return redis.call('SET', instance, lag or '', 'PX', presence + (lag or 0), 'GET')
+  return set_and_get(instance, lag or '', presence + (lag or 0))
 end
 
 -- Tells a waiter of its turn. Returns the milliseconds that it has to take it, or false if its instance is dead. Without the

@@ -8,6 +8,7 @@
 --
 -- Returns 0.
 
+-- include portable.lua
 -- include token.lua
 -- include look.lua
 -- include redlock/counter.lua

@@ -8,6 +8,7 @@
 --
 -- Returns 1 if the instance had counted as dead, so that its waiters may have lost their places, otherwise 0.
 
+-- include portable.lua
 -- include token.lua
 -- include look.lua
 -- include redlock/counter.lua

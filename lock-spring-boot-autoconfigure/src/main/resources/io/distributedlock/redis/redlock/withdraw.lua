@@ -10,6 +10,7 @@
 --
 -- Returns 1 if the vote was given back, otherwise 0.
 
+-- include portable.lua
 -- include token.lua
 -- include look.lua
 -- include redlock/counter.lua
