@@ -5,6 +5,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
+import io.distributedlock.LockStoreException;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.DaemonThreads;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.RedisErrors;
@@ -33,6 +35,8 @@ final class LockConnection<T> {
 
 	private volatile @Nullable Throwable failure;
 
+	private volatile boolean mayLackTls;
+
 	private volatile Runnable whenClosed = () -> {
 	};
 
@@ -46,12 +50,15 @@ final class LockConnection<T> {
 	 * may block
 	 * @param reconnectFailure returns why the last attempt to reconnect has failed, or
 	 * null if it has not
+	 * @param mayLackTls whether to name TLS as a possible cause until the first
+	 * connection is made
 	 */
 	LockConnection(Supplier<T> connector, Consumer<@Nullable T> disconnector,
-			Supplier<@Nullable Throwable> reconnectFailure) {
+			Supplier<@Nullable Throwable> reconnectFailure, boolean mayLackTls) {
 		this.connector = connector;
 		this.disconnector = disconnector;
 		this.reconnectFailure = reconnectFailure;
+		this.mayLackTls = mayLackTls;
 		start(this.latest);
 	}
 
@@ -64,8 +71,8 @@ final class LockConnection<T> {
 
 	/**
 	 * Return the connection, without waiting for it.
-	 * @throws io.distributedlock.LockStoreException if there is none (yet), with the
-	 * reason why the last attempt has failed. The next attempt is then under way
+	 * @throws LockStoreException if there is none (yet), with the reason why the last
+	 * attempt has failed. The next attempt is then under way
 	 */
 	T connected() {
 		@Nullable T current = this.connected;
@@ -76,7 +83,16 @@ final class LockConnection<T> {
 		if (attempt.ended.isCompletedExceptionally() && this.backOff.isDue()) {
 			tryAgain(attempt);
 		}
-		throw RedisErrors.notConnected(this.failure);
+		throw notConnected(this.failure);
+	}
+
+	private LockStoreException notConnected(@Nullable Throwable cause) {
+		LockStoreException failure = RedisErrors.notConnected(cause);
+		if (this.mayLackTls && failure instanceof LockStoreUnavailableException && RedisErrors.isDropped(failure)) {
+			return new LockStoreUnavailableException(failure.getMessage()
+					+ ". If the server accepts only TLS, set 'spring.data.redis.ssl.enabled' to true.", cause);
+		}
+		return failure;
 	}
 
 	/**
@@ -154,6 +170,7 @@ final class LockConnection<T> {
 		try {
 			preparation.run();
 			this.connected = this.connector.get();
+			this.mayLackTls = false;
 			this.backOff.reset();
 			attempt.endedAt = System.nanoTime();
 			attempt.ended.complete(null);
@@ -163,7 +180,7 @@ final class LockConnection<T> {
 			this.failure = cause;
 			this.backOff.pause();
 			attempt.endedAt = System.nanoTime();
-			attempt.ended.completeExceptionally(RedisErrors.notConnected(cause));
+			attempt.ended.completeExceptionally(notConnected(cause));
 		}
 	}
 

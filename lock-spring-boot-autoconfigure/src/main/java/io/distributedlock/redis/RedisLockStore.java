@@ -403,7 +403,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		factory.afterPropertiesSet();
 		factory.start();
 		LockConnection<RedisServers> connection = new LockConnection<>(factory::connect, factory::disconnect,
-				factory::reconnectFailure);
+				factory::reconnectFailure, !this.connection.client().isUseSsl());
 		ReplicationGuard guard = (this.replicas.count() > 0)
 				? new ReplicationGuard(factory::connectSeparately, this.replicas, limits) : null;
 		String channel = this.channels + instance;
@@ -446,6 +446,9 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 					? checks.whenBatchesAreSafe(batcher::allowBatches) : CompletableFuture.completedStage(null));
 		return connected.thenCompose((ignored) -> selfTest(instance))
 			.thenCompose((ignored) -> batched)
+			// A server that allows batches has shown that it has all keys
+			.thenCompose((ignored) -> (batcher.isOneSlot() && !this.cluster) ? checks.warnOfOtherNodes()
+					: CompletableFuture.completedStage(null))
 			.exceptionallyCompose(checks::withVersion);
 	}
 

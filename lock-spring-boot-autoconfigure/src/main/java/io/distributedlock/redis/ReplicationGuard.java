@@ -77,7 +77,7 @@ final class ReplicationGuard {
 			if (replaced != null) {
 				replaced.disconnect();
 			}
-		}, () -> null);
+		}, () -> null, false);
 	}
 
 	/**

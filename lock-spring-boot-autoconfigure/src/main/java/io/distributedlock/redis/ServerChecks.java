@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.PublishCheck;
@@ -26,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class ServerChecks {
 
+	private static final PrintableLog logger = PrintableLog.of(ServerChecks.class);
+
 	private static final LuaScript BATCH = LuaScript.load("try-batch.lua");
 
 	/**
@@ -33,6 +36,12 @@ final class ServerChecks {
 	 * on the same one only once in two billion checks.
 	 */
 	private static final int BATCH_KEYS = 32;
+
+	/**
+	 * How many keys the search for other nodes tries. A node with nine tenths of all
+	 * slots has all of them once in 700,000 searches.
+	 */
+	private static final int SEARCH_KEYS = 128;
 
 	private final Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection;
 
@@ -89,6 +98,24 @@ final class ServerChecks {
 	}
 
 	/**
+	 * Warn if the server is a node of a Cluster that leaves some keys to other nodes.
+	 * This tries keys, because {@code INFO} would also report a Cluster behind a proxy or
+	 * with one shard, where locks work.
+	 * @return a stage that never fails
+	 */
+	CompletionStage<Void> warnOfOtherNodes() {
+		return commands()
+			.thenCompose((commands) -> Futures
+				.allOf(Stream.generate(this::unusedKey).limit(SEARCH_KEYS).map((key) -> commands.del(key))))
+			.exceptionally((failure) -> {
+				if (RedisErrors.isMoved(failure)) {
+					logger.warn("Some locks cannot be acquired: " + RedisErrors.translate(failure).getMessage());
+				}
+				return null;
+			});
+	}
+
+	/**
 	 * Let a script publish an empty message.
 	 * @return a stage that fails with an {@link UnsupportedOperationException} if scripts
 	 * cannot publish
@@ -116,9 +143,7 @@ final class ServerChecks {
 			return CompletableFuture.failedStage(cause);
 		}
 		return commands().thenCompose((commands) -> commands.info("server")).handle((info, hidden) -> {
-			String version = (hidden != null) ? null : Replies.info(info).get("redis_version");
-			throw (version != null) ? new LockStoreException(
-					"%s This server is Redis %s.".formatted(cause.getMessage(), version), cause) : cause;
+			throw (hidden != null) ? cause : RedisErrors.withVersion(cause, Replies.info(info));
 		});
 	}
 

@@ -11,6 +11,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.testsupport.OwnLog;
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
@@ -31,7 +32,8 @@ class HiddenClusterIntegrationTests {
 
 	@Test
 	void locksInDifferentSlotsAreAcquiredRenewedAndReleased() {
-		try (RedisServerProcess redis = RedisServerProcess.startClusterNode("--cluster-enabled", "yes")) {
+		try (RedisServerProcess redis = RedisServerProcess.startClusterNode("--cluster-enabled", "yes");
+				OwnLog log = new OwnLog()) {
 			redis.cli(Stream
 				.concat(Stream.of("CLUSTER", "ADDSLOTS"), IntStream.range(0, 16384).mapToObj(Integer::toString))
 				.toArray(String[]::new));
@@ -42,6 +44,7 @@ class HiddenClusterIntegrationTests {
 					LockSettings.defaults());
 			locks.start();
 			try {
+				assertThat(log.warnings()).as("warnings at startup").isEmpty();
 				List<LockLease> leases = IntStream.range(0, 100)
 					.mapToObj((i) -> locks.acquireAsync(spec("key-" + i)))
 					.toList()

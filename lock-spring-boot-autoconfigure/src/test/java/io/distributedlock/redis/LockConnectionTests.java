@@ -36,7 +36,7 @@ class LockConnectionTests {
 		if (replaced != null) {
 			this.left.add(replaced);
 		}
-	}, () -> this.reconnectFailure);
+	}, () -> this.reconnectFailure, true);
 
 	@Test
 	void connectionReplacedBeforeItIsReadyIsClosedAfterwards() {

@@ -13,9 +13,6 @@ import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.contract.AbstractLockStoreContract;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.redis.redlock.NodeSettings;
-import io.distributedlock.redis.redlock.RedlockLockStore;
-import io.distributedlock.redis.redlock.RedlockSettings;
 import io.distributedlock.store.LockStore;
 import io.distributedlock.testsupport.Lua54Proxy;
 import org.junit.jupiter.api.AfterAll;
@@ -92,9 +89,7 @@ class Lua54ContractIntegrationTests {
 	}
 
 	private LockStore quorum() {
-		return new RedlockLockStore(this.servers.stream().map((node) -> NodeSettings.of(node.uri())).toList(),
-				new RedlockSettings("lock:", Duration.ofSeconds(1), Duration.ofSeconds(2), Duration.ofMinutes(2), true,
-						Duration.ofSeconds(60), Duration.ofMillis(500)));
+		return TestStores.quorum(this.servers);
 	}
 
 	@Nested

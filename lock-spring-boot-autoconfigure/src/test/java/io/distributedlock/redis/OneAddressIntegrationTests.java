@@ -11,6 +11,7 @@ import io.distributedlock.engine.LockSettings;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.StoreListener;
 import io.distributedlock.testsupport.FaultProxy;
 import io.distributedlock.testsupport.MovableAddress;
@@ -112,6 +113,24 @@ class OneAddressIntegrationTests {
 	}
 
 	@Test
+	@Tag("full")
+	void holderThatReadsFromUpstreamRenewsAfterItsAddressHasLedToAReplica() {
+		ReplicatedRedis redis = replicated();
+		MovableAddress address = new MovableAddress(redis.master());
+		FaultProxy balancer = proxy(address);
+		LockStore store = start(
+				this.stores.store(TestStores.standalone(balancer), (client) -> client.readFrom(ReadFrom.UPSTREAM)));
+		awaitGrant(store, redis.master());
+		await().until(() -> redis.replica().cli("GET", "lock:{k}") != null);
+		address.moveTo(redis.replica());
+		balancer.reset();
+		List<LeaseRequest> longer = List.of(new LeaseRequest("k", REQUEST.owner(), Duration.ofHours(1)));
+		await().ignoreExceptions()
+			.until(() -> store.renew(longer).toCompletableFuture().join().contains(RenewReply.RENEWED));
+		assertThat((Long) redis.master().cli("PTTL", "lock:{k}")).isGreaterThan(REQUEST.ttl().toMillis());
+	}
+
+	@Test
 	void documentedUserNeedsNoPermissionToLookForThePrimary() {
 		RedisServerProcess redis = server();
 		DocumentedUser.create(redis);
@@ -128,7 +147,8 @@ class OneAddressIntegrationTests {
 		LockStore store = start(this.stores.store(TestStores.standalone(replica)), false);
 		await().untilAsserted(
 				() -> assertThatException().isThrownBy(() -> store.acquire(REQUEST, false).toCompletableFuture().join())
-					.withMessageContainingAll("READONLY", "name the primary"));
+					.withMessageContainingAll("READONLY", "name the primary",
+							"'spring.data.redis.lettuce.read-from=upstream'"));
 	}
 
 	@Test

@@ -1,9 +1,13 @@
 package io.distributedlock.redis;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
+import io.distributedlock.redis.redlock.NodeSettings;
+import io.distributedlock.redis.redlock.RedlockLockStore;
+import io.distributedlock.redis.redlock.RedlockSettings;
 import io.distributedlock.testsupport.FaultProxy;
 import io.distributedlock.testsupport.RedisClusterProcess;
 import io.distributedlock.testsupport.RedisEndpoint;
@@ -66,6 +70,15 @@ final class TestStores implements AutoCloseable {
 	static RedisClusterConfiguration cluster(RedisClusterProcess redis) {
 		RedisServerProcess node = redis.nodes().get(0);
 		return new RedisClusterConfiguration().clusterNode(node.host(), node.port());
+	}
+
+	/**
+	 * Return a Redlock store whose nodes may vote at once.
+	 */
+	static RedlockLockStore quorum(List<? extends RedisEndpoint> nodes) {
+		return new RedlockLockStore(nodes.stream().map((node) -> NodeSettings.of(node.uri())).toList(),
+				new RedlockSettings("lock:", Duration.ofSeconds(1), Duration.ofSeconds(2), Duration.ofMinutes(2), true,
+						Duration.ofSeconds(60), Duration.ofMillis(500)));
 	}
 
 	/**

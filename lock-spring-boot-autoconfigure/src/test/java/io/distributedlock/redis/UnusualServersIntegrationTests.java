@@ -184,8 +184,7 @@ class UnusualServersIntegrationTests {
 	void startNamesTheVersionOfAServerThatCannotRunTheScripts(CapturedOutput output) {
 		RedisServerProcess redis = server("--rename-command", "TIME", "hidden");
 		start(redis);
-		assertThat(output).contains("Locks need Redis 6.2",
-				"This server is Redis " + redis.info("server").get("redis_version"));
+		assertThat(output).contains("'TIME'", "This server is Redis " + redis.info("server").get("redis_version"));
 	}
 
 	@Test

@@ -3,26 +3,18 @@ package io.distributedlock.testsupport;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentMap;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 
 import org.junit.jupiter.api.Assumptions;
 
 import org.springframework.core.io.ClassPathResource;
-import org.springframework.data.redis.core.script.DigestUtils;
 
 /**
  * A Redis behind a proxy that runs all scripts in an installed Lua 5.4, one at a time.
@@ -30,8 +22,6 @@ import org.springframework.data.redis.core.script.DigestUtils;
  * keep their order.
  */
 public final class Lua54Proxy implements RedisEndpoint, AutoCloseable {
-
-	private final ConcurrentMap<String, String> sources = new ConcurrentHashMap<>();
 
 	private final Lock running = new ReentrantLock();
 
@@ -47,7 +37,7 @@ public final class Lua54Proxy implements RedisEndpoint, AutoCloseable {
 
 	private final RespReader replies;
 
-	private final ServerSocket listener;
+	private final ScriptProxy proxy;
 
 	/**
 	 * Start the server and the interpreter. Without {@code lua5.4}, tests are skipped.
@@ -63,14 +53,14 @@ public final class Lua54Proxy implements RedisEndpoint, AutoCloseable {
 				.start();
 			this.commands = new RespReader(this.lua.getInputStream());
 			this.redis = RedisServerProcess.start();
-			this.scripts = connect();
+			this.scripts = ScriptProxy.connect(this.redis);
 			this.replies = new RespReader(this.scripts.getInputStream());
-			this.listener = new ServerSocket(0, 0, InetAddress.getByName(LOOPBACK));
 		}
 		catch (IOException ex) {
 			throw new UncheckedIOException(ex);
 		}
-		start(this::serveNextClient);
+		this.proxy = new ScriptProxy(this.redis,
+				(source, call) -> run(source.getBytes(StandardCharsets.UTF_8), call).raw());
 	}
 
 	@Override
@@ -80,7 +70,7 @@ public final class Lua54Proxy implements RedisEndpoint, AutoCloseable {
 
 	@Override
 	public int port() {
-		return this.listener.getLocalPort();
+		return this.proxy.port();
 	}
 
 	/**
@@ -90,43 +80,6 @@ public final class Lua54Proxy implements RedisEndpoint, AutoCloseable {
 	 */
 	public List<String> faults() throws IOException {
 		return Files.readAllLines(this.faults);
-	}
-
-	private Socket connect() throws IOException {
-		Socket socket = new Socket(LOOPBACK, this.redis.port());
-		socket.setTcpNoDelay(true);
-		return socket;
-	}
-
-	private boolean serveNextClient() throws IOException {
-		try (Socket client = this.listener.accept(); Socket server = connect()) {
-			start(this::serveNextClient);
-			client.setTcpNoDelay(true);
-			start(() -> server.getInputStream().transferTo(client.getOutputStream()));
-			RespReader requests = new RespReader(client.getInputStream());
-			while (true) {
-				server.getOutputStream().write(replace(requests.read()).raw());
-			}
-		}
-	}
-
-	private RespMessage replace(RespMessage request) throws IOException {
-		List<?> words = (List<?>) Objects.requireNonNull(request.value());
-		if (request.text().startsWith("SCRIPT LOAD")) {
-			remember(words.get(2));
-		}
-		String source = switch (String.valueOf(words.get(0))) {
-			case "EVAL" -> remember(words.get(1));
-			case "EVALSHA" -> this.sources.get(String.valueOf(words.get(1)));
-			default -> null;
-		};
-		return (source != null) ? run(source.getBytes(StandardCharsets.UTF_8), request) : request;
-	}
-
-	private String remember(Object script) {
-		String source = script.toString();
-		this.sources.put(DigestUtils.sha1DigestAsHex(source), source);
-		return source;
 	}
 
 	private RespMessage run(byte[] source, RespMessage request) throws IOException {
@@ -152,18 +105,9 @@ public final class Lua54Proxy implements RedisEndpoint, AutoCloseable {
 		}
 	}
 
-	/**
-	 * Start a task that ends with an exception when its connection is closed.
-	 */
-	private static void start(Callable<?> task) {
-		Thread thread = new Thread(new FutureTask<>(task), "lua-proxy");
-		thread.setDaemon(true);
-		thread.start();
-	}
-
 	@Override
 	public void close() throws IOException {
-		this.listener.close();
+		this.proxy.close();
 		this.scripts.close();
 		this.lua.destroyForcibly();
 		this.redis.close();

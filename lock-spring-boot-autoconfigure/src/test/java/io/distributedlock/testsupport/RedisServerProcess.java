@@ -274,7 +274,9 @@ public final class RedisServerProcess implements RedisEndpoint, AutoCloseable {
 
 	private boolean replies(ChildProcess child) {
 		try {
-			return ("" + cli("INFO", "server")).contains("process_id:" + child.pid());
+			String info = String.valueOf(cli("INFO", "server"));
+			// Wine gives the Windows port a process ID of its own
+			return info.contains("process_id:" + child.pid()) || info.contains("os:Windows");
 		}
 		catch (RespException ex) {
 			return !String.valueOf(ex.getMessage()).startsWith("LOADING");

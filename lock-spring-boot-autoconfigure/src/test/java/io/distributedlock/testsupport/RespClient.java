@@ -74,6 +74,15 @@ public final class RespClient implements AutoCloseable {
 	 * @param command the command and its arguments
 	 */
 	public void send(String... command) {
+		try {
+			this.socket.getOutputStream().write(encode(command));
+		}
+		catch (IOException ex) {
+			throw new UncheckedIOException(ex);
+		}
+	}
+
+	static byte[] encode(String... command) {
 		ByteArrayOutputStream request = new ByteArrayOutputStream();
 		request.writeBytes(("*" + command.length + "\r\n").getBytes(StandardCharsets.UTF_8));
 		for (String part : command) {
@@ -82,12 +91,7 @@ public final class RespClient implements AutoCloseable {
 			request.writeBytes(bytes);
 			request.writeBytes("\r\n".getBytes(StandardCharsets.UTF_8));
 		}
-		try {
-			this.socket.getOutputStream().write(request.toByteArray());
-		}
-		catch (IOException ex) {
-			throw new UncheckedIOException(ex);
-		}
+		return request.toByteArray();
 	}
 
 	/**

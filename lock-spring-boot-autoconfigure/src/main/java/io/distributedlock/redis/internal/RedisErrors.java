@@ -78,8 +78,10 @@ public final class RedisErrors {
 	 */
 	private static final Map<String, String> REMEDIES_OF_ADDRESSES = Map.of("MOVED",
 			"If 'spring.data.redis.host' is a node of a Cluster, set 'spring.data.redis.cluster.nodes' instead.",
-			"READONLY", "If 'spring.data.redis.host' is a replica, name the primary instead, "
-					+ "or list all nodes in 'spring.data.redis.masterreplica.nodes'.");
+			"READONLY",
+			"If 'spring.data.redis.host' is a replica, name the primary instead, "
+					+ "or list all nodes in 'spring.data.redis.masterreplica.nodes'. If it leads to any node at random, "
+					+ "set 'spring.data.redis.lettuce.read-from=upstream', provided that this instance reaches all nodes directly.");
 
 	/**
 	 * Remedies for errors of managed services that refuse commands.
@@ -97,12 +99,22 @@ public final class RedisErrors {
 		.compile("(?i)unknown (\\w+ )?command|not support|unsupported|not allowed|disabled");
 
 	/**
-	 * The error of a script that uses a command or an option that the server lacks.
-	 * Before Redis 5, a script may not write after it has read the time.
+	 * The error of a script that uses an option that the server lacks. It has no position
+	 * if the script has caught it. Before Redis 5, a script may not write after it has
+	 * read the time.
 	 */
-	private static final Pattern UNSUPPORTED_IN_SCRIPT = Pattern
-		.compile("(?i)user_script.*syntax error|unknown \\w+ command called from|not allowed from script"
-				+ "|after non deterministic");
+	private static final Pattern TOO_OLD = Pattern
+		.compile("(?i)user_script.*syntax error|ERR syntax error(?! in)|after non deterministic");
+
+	/**
+	 * The error of a script that uses a command that the server withholds. It does not
+	 * name the command.
+	 */
+	private static final Pattern MISSING_IN_SCRIPT = Pattern
+		.compile("(?i)unknown \\w+ command called from|not allowed from script");
+
+	private static final Pattern UNKNOWN_TO_A_SENTINEL = Pattern
+		.compile("(?i)unknown command .(eval|evalsha|select)\\b");
 
 	private static final Pattern DIFFERENT_SLOTS = Pattern.compile("\\bCROSSSLOT\\b|\\bsame slot\\b");
 
@@ -164,10 +176,8 @@ public final class RedisErrors {
 
 	private static String whyNotConnected(Throwable failure) {
 		String message = Futures.message(failure);
-		return message.contains(CLOSED_IN_HANDSHAKE)
-				? message + " during the handshake. The server is silent, expects TLS, "
-						+ "or is a proxy that disconnects on HELLO or CLIENT, as twemproxy does"
-				: message;
+		return message.contains(CLOSED_IN_HANDSHAKE) ? message + " during the handshake. The server is silent, "
+				+ "or is a proxy that disconnects on HELLO or CLIENT, as twemproxy does" : message;
 	}
 
 	/**
@@ -186,15 +196,22 @@ public final class RedisErrors {
 	}
 
 	private static LockStoreException refused(String what, Throwable failure) {
-		String message = failure.getMessage();
-		return new LockStoreException(
-				"Redis refused %s: %s. %s".formatted(what, withoutFullStop(message), remedy(String.valueOf(message))),
+		String message = String.valueOf(failure.getMessage());
+		String remedy = remedy(message);
+		if (UNKNOWN_TO_A_SENTINEL.matcher(message).find()) {
+			remedy += " If 'spring.data.redis.host' is a Sentinel, set 'spring.data.redis.sentinel.master' and "
+					+ "'spring.data.redis.sentinel.nodes' instead.";
+		}
+		return new LockStoreException("Redis refused %s: %s. %s".formatted(what, withoutFullStop(message), remedy),
 				failure);
 	}
 
 	private static String remedy(String message) {
-		if (UNSUPPORTED_IN_SCRIPT.matcher(message).find()) {
-			return "Locks need Redis 6.2 or later, and scripts must be able to use all lock commands.";
+		if (TOO_OLD.matcher(message).find()) {
+			return "Locks need Redis 5.0 or later, with its default settings for scripts.";
+		}
+		if (MISSING_IN_SCRIPT.matcher(message).find()) {
+			return "Scripts must be able to use all lock commands, including 'TIME', which some services refuse.";
 		}
 		return REMEDIES_OF_SERVICES.entrySet()
 			.stream()
@@ -241,7 +258,40 @@ public final class RedisErrors {
 	 * @return whether the server may be too old
 	 */
 	public static boolean isUnsupportedInScript(Throwable failure) {
-		return UNSUPPORTED_IN_SCRIPT.matcher(String.valueOf(failure.getMessage())).find();
+		String message = String.valueOf(failure.getMessage());
+		return TOO_OLD.matcher(message).find() || MISSING_IN_SCRIPT.matcher(message).find();
+	}
+
+	/**
+	 * Add the version of a server to its refusal.
+	 * @param refusal the translated failure
+	 * @param info the server's reply to {@code INFO}
+	 * @return the refusal itself if the server does not reveal its version
+	 */
+	public static LockStoreException withVersion(LockStoreException refusal, Map<String, String> info) {
+		String version = info.get("redis_version");
+		return (version != null) ? new LockStoreException(
+				"%s This server is Redis %s.".formatted(refusal.getMessage(), version), refusal) : refusal;
+	}
+
+	/**
+	 * Return whether the server has accepted a connection and then dropped it, as one
+	 * does that expects TLS.
+	 * @param failure the failure of an attempt to connect, translated or not
+	 * @return false if the server has replied or was not reached
+	 */
+	public static boolean isDropped(Throwable failure) {
+		String message = Futures.message(failure);
+		return message.contains(CLOSED_IN_HANDSHAKE) || message.contains("Connection reset");
+	}
+
+	/**
+	 * Return whether a node of a Cluster has referred a command to another node.
+	 * @param failure the failure of a command, translated or not
+	 * @return whether another node has the key
+	 */
+	public static boolean isMoved(Throwable failure) {
+		return "MOVED".equals(code(failure.getMessage()));
 	}
 
 	/**

@@ -221,7 +221,9 @@ final class Node {
 		CompletionStage<Void> loaded = this.quorum.scripts().load(connected.async());
 		CompletionStage<Void> independent = refuseCluster(connected);
 		warnOfEvictions(connected);
+		CompletionStage<?> tried = this.quorum.scripts().tryTime(connected.async());
 		CompletionStage<Description> described = describe(connected);
+		described.thenAccept((server) -> warnIfUnsupported(tried, server));
 		CompletionStage<Description> checked = LockTimer.SHARED.limit(
 				loaded.thenCompose((ignored) -> independent).thenCompose((ignored) -> described).toCompletableFuture(),
 				this.quorum.times().handshake(this.nodeSettings).toNanos());
@@ -276,6 +278,19 @@ final class Node {
 			List<String> warnings = policy.warnings("Redlock node " + address());
 			if (!warnings.isEmpty() && this.warnings.isFirst("evictions")) {
 				warnings.forEach(logger::warn);
+			}
+		});
+	}
+
+	/**
+	 * Warn once if the node cannot run the scripts, which other nodes would otherwise
+	 * hide until one of them fails.
+	 */
+	private void warnIfUnsupported(CompletionStage<?> script, Description server) {
+		script.whenComplete((ignored, failure) -> {
+			if (failure != null && RedisErrors.isUnsupportedInScript(failure) && this.warnings.isFirst("scripts")) {
+				logger.warn("Redlock node %s cannot keep locks: %s".formatted(address(),
+						RedisErrors.withVersion(RedisErrors.translate(failure), server.info()).getMessage()));
 			}
 		});
 	}
@@ -485,7 +500,7 @@ final class Node {
 		long now = System.nanoTime();
 		if (current == null) {
 			Throwable failure = this.problem;
-			return status(NodeStatus.State.DOWN, 0, (failure != null) ? describe(failure) : "not connected");
+			return status(NodeStatus.State.DOWN, 0, (failure != null) ? whyNotConnected(failure) : "not connected");
 		}
 		long quarantine = current.quarantine(now);
 		if (quarantine > 0) {
@@ -500,6 +515,11 @@ final class Node {
 			return status(NodeStatus.State.SLOW, 0, "too many requests await its reply");
 		}
 		return isSlow(now) ? status(NodeStatus.State.SLOW, 0, "slow") : status(NodeStatus.State.UP, 0, null);
+	}
+
+	private String whyNotConnected(Throwable failure) {
+		boolean mayLackTls = this.lastRun == null && !this.nodeSettings.uri().isSsl() && RedisErrors.isDropped(failure);
+		return describe(failure) + (mayLackTls ? "; use 'rediss://' if the node accepts only TLS" : "");
 	}
 
 	static String describe(Throwable failure) {

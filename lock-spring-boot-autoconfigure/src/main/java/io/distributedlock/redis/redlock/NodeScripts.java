@@ -17,7 +17,9 @@ import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
+import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.async.RedisScriptingAsyncCommands;
+import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +39,8 @@ final class NodeScripts {
 	private static final LuaScript RESTORE = LuaScript.load("redlock/restore.lua");
 
 	private static final LuaScript INSPECT = LuaScript.load("redlock/inspect.lua");
+
+	private static final LuaScript TRY_TIME = LuaScript.load("redlock/try-time.lua");
 
 	/**
 	 * The owner ID that all readers of a lock have together on a node: readers.lua.
@@ -96,6 +100,15 @@ final class NodeScripts {
 				RESTORE, this.renew, INSPECT, this.share);
 		return Futures
 			.allOf(scripts.map((script) -> commands.scriptLoad(script.source()).exceptionally((failure) -> "")));
+	}
+
+	/**
+	 * Run a script that changes nothing, and fails on a node that is too old or keeps the
+	 * time from scripts.
+	 */
+	CompletionStage<Long> tryTime(RedisClusterAsyncCommands<byte[], byte[]> commands) {
+		return TRY_TIME.runSource(commands, ScriptOutputType.INTEGER, Function.<Long>identity(),
+				new byte[][] { this.keys.counter("distributed-lock-start") });
 	}
 
 	/**
