@@ -2,6 +2,7 @@ package io.distributedlock.sample.redis;
 
 import java.io.BufferedReader;
 import java.io.EOFException;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.OutputStreamWriter;
@@ -53,12 +54,13 @@ record RedisPort(int number) {
 	}
 
 	/**
-	 * Return whether the Redis that listens runs in a directory.
+	 * Return whether the Redis that listens runs in a directory with a unique name. The
+	 * rest of the path is ignored, because Redis on Windows does not send it in UTF-8.
 	 */
 	boolean isRedisIn(String directory) {
 		try {
 			// An array of two strings, each after a line with its length
-			return ask("CONFIG GET dir", 5).equals(directory);
+			return ask("CONFIG GET dir", 5).endsWith(new File(directory).getName());
 		}
 		catch (IOException ex) {
 			return false;

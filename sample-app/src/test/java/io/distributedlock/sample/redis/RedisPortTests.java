@@ -71,6 +71,13 @@ class RedisPortTests {
 	}
 
 	@Test
+	void knowsRedisAlthoughItGarblesTheNameOfTheUser() throws IOException {
+		try (FakeService redis = new FakeService("*2\r\n$3\r\ndir\r\n$15\r\n/Users/Ren?/one\r\n")) {
+			assertThat(redis.port().isRedisIn("/Users/René/one")).isTrue();
+		}
+	}
+
+	@Test
 	void reportsARefusedShutdown() throws IOException {
 		try (FakeService redis = new FakeService("-ERR Errors trying to SHUTDOWN. Check logs.\r\n")) {
 			assertThatIOException().isThrownBy(redis.port()::shutDownRedis).withMessageContaining("Check logs");
