@@ -4,6 +4,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -77,6 +78,7 @@ public final class JobStarter implements JobOperations, AopInfrastructureBean {
 			return CompletableFuture.failedFuture(new LockClosedException(name));
 		}
 		StartRequest request = createRequest(name, tasks);
+		Optional.ofNullable(lastRequest(name)).ifPresent(StartRequest::failIfTooLate);
 		StartRequest first = this.requests.merge(name, request, (last, added) -> last.isOpen() ? last : added);
 		return request.equals(first) ? request.send()
 				: CompletableFuture.failedFuture(request.busy("an earlier request is about to start it", null));

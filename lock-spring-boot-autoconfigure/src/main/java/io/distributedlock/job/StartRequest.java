@@ -105,6 +105,7 @@ final class StartRequest {
 	}
 
 	private void watch() {
+		failIfTooLate();
 		if (isOpen()) {
 			LockTimer.SHARED.schedule(this::watch, POLL);
 		}
@@ -133,6 +134,7 @@ final class StartRequest {
 
 	private void execute() {
 		try {
+			failIfTooLate();
 			if (isOpen() && this.task.isCancelled()) {
 				fail(new IllegalStateException(notStarted("its task was cancelled, for example by a refresh")));
 			}
@@ -157,6 +159,7 @@ final class StartRequest {
 	 */
 	void check(OwedRuns runs, @Nullable Duration minHold) {
 		estimateRequestTime(runs.now());
+		failIfTooLate();
 		String obstacle = obstacle(runs, minHold);
 		if (obstacle != null) {
 			LockNotAcquiredException refusal = busy(obstacle, null);
@@ -197,6 +200,7 @@ final class StartRequest {
 	 * @param write sends the claim
 	 */
 	CompletableFuture<Void> claim(String owner, Supplier<CompletableFuture<Void>> write) {
+		failIfTooLate();
 		if (!isOpen() || !decide()) {
 			throw busy("the request has ended", null);
 		}
@@ -238,9 +242,9 @@ final class StartRequest {
 	}
 
 	/**
-	 * Return whether the request is undecided, after failing it if it is too late.
+	 * Fail an undecided request if the application stops, or its time is over.
 	 */
-	boolean isOpen() {
+	void failIfTooLate() {
 		if (this.jobs.shutdown().refusesStarts()) {
 			fail(new LockClosedException(this.name));
 		}
@@ -249,6 +253,9 @@ final class StartRequest {
 					"it has not begun within %d s. Its scheduler or executor is busy, or an aspect has skipped it"
 						.formatted(LIMIT.toSeconds()))));
 		}
+	}
+
+	boolean isOpen() {
 		// The caller may have completed the future, as with completeOnTimeout
 		return !this.decided.get() && !this.answer.isDone();
 	}
