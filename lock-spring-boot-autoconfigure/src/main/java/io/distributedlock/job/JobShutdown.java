@@ -12,7 +12,6 @@ import io.distributedlock.LockLease;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.ThreadStacks;
 import io.distributedlock.internal.Warnings;
-import io.distributedlock.job.Firing.Kind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -87,7 +86,7 @@ public final class JobShutdown {
 	boolean leavesToOthers(JobRun run) {
 		Firing firing = run.firing();
 		Instant due = firing.dueTime();
-		boolean left = due != null && due.isAfter(this.lastDueTime) && firing.kind() != Kind.BY_HAND
+		boolean left = due != null && due.isAfter(this.lastDueTime) && !firing.isOffSchedule()
 				&& !firing.attempts().hasBegun();
 		if (left && this.warnings.isFirst("left " + run.jobName())) {
 			logger.info(("Job '%s' is left to other instances from its due time %s on, because this one is shutting "

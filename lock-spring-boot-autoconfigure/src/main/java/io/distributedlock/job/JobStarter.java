@@ -120,7 +120,7 @@ public final class JobStarter implements JobOperations, AopInfrastructureBean {
 					+ "of an instance that schedules it, or call its method");
 		}
 		Firing firing = (cron != null) ? cron
-				: Firing.withoutSchedule(Kind.BY_HAND, task.scheduler().getClock().instant(), null);
+				: Firing.withoutSchedule(Kind.STARTED, task.scheduler().getClock().instant(), null);
 		return new StartRequest(this.jobs, name, tasks, task, firing);
 	}
 

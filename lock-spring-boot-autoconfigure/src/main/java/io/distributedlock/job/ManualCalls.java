@@ -61,7 +61,7 @@ public final class ManualCalls {
 	}
 
 	private static boolean isManual(Firing firing) {
-		return (firing.kind() == Kind.BY_HAND || firing.kind() == Kind.UNCERTAIN) && firing.request() == null;
+		return firing.kind() == Kind.BY_HAND || firing.kind() == Kind.UNCERTAIN;
 	}
 
 	/**
