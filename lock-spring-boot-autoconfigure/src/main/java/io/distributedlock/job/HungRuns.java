@@ -4,20 +4,15 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
-import io.distributedlock.InternalApi;
 import io.distributedlock.LockSpec;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.PrintableLog;
-import io.distributedlock.internal.ReleasingFuture;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.internal.Warnings;
 import io.distributedlock.job.Firing.Kind;
@@ -30,15 +25,8 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * A timer looks at the runs, because nothing else may happen: the run can block the only
  * thread of the scheduler, and a fixed delay fires only after the run's end.
- * <p>
- * Retries and starts ask this class whether a job {@linkplain #isWorking is at work},
- * because a run that hangs may have lost its lock.
- *
- * @since 0.1.0
- * @hidden
  */
-@InternalApi
-public final class HungRuns {
+final class HungRuns {
 
 	private static final PrintableLog logger = PrintableLog.of(HungRuns.class);
 
@@ -78,40 +66,19 @@ public final class HungRuns {
 	}
 
 	/**
-	 * Watch a call of a job until it ends.
-	 * @param job the job
-	 * @param spec its lock
-	 * @param firing the cause of the call
-	 * @param run its steps, or null if the job has no record
-	 * @param thread the thread that runs it, or null for a publisher
-	 * @return must be given the result of the call, or null, when the thread leaves it or
-	 * the publisher ends
+	 * Watch a call of a job.
+	 * @param thread has the thread that runs the call, for as long as there is one
+	 * @return ends the watch
 	 */
-	public Consumer<@Nullable Object> watch(JobDefinition job, LockSpec spec, Firing firing, @Nullable JobRun run,
-			@Nullable Thread thread) {
-		Watched call = new Watched(job, spec, firing, run, this.nanoTime.getAsLong(),
-				new AtomicReference<@Nullable Thread>(thread));
+	Runnable watch(JobDefinition job, LockSpec spec, Firing firing, @Nullable JobRun run,
+			AtomicReference<@Nullable Thread> thread) {
+		Watched call = new Watched(job, spec, firing, run, this.nanoTime.getAsLong(), thread);
 		this.watched.put(call, false);
 		this.sweep.by(call.start() + CHECK_INTERVAL);
-		return (result) -> {
-			call.thread().set(null);
-			CompletionStage<?> work = (result instanceof ReleasingFuture<?> future) ? future
-					: CompletableFuture.completedFuture(call);
-			work.whenComplete((value, failure) -> {
-				this.watched.remove(call);
-				this.longestCalls.merge(job, elapsedMillis(call), Math::max);
-			});
+		return () -> {
+			this.watched.remove(call);
+			this.longestCalls.merge(job, elapsedMillis(call), Math::max);
 		};
-	}
-
-	/**
-	 * Return whether a job is at work on this instance, with or without its lock.
-	 * @param tasks its schedules
-	 */
-	boolean isWorking(String key, List<? extends PlannedTask> tasks) {
-		// Between the calls of a @Retryable, only the task shows that the run goes on
-		return this.watched.keySet().stream().anyMatch((call) -> call.spec().key().equals(key))
-				|| tasks.stream().anyMatch((task) -> task.code().isStarted());
 	}
 
 	void check() {

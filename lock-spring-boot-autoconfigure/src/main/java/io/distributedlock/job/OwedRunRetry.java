@@ -232,7 +232,7 @@ final class OwedRunRetry {
 	}
 
 	private boolean isWorking() {
-		return this.jobs.hungRuns().isWorking(this.spec.key(), this.tasks);
+		return this.jobs.activeCalls().isWorking(this.spec.key(), this.tasks);
 	}
 
 	private void warnOfEnd(long due, String reason) {

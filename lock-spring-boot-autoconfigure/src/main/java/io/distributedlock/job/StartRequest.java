@@ -120,7 +120,7 @@ final class StartRequest {
 							? "its last run has only just ended, or is in its minHold" : "it is running",
 					LockTemplate.describe(holder, null));
 		}
-		if (this.jobs.hungRuns().isWorking(this.name, this.tasks)) {
+		if (this.jobs.activeCalls().isWorking(this.name, this.tasks)) {
 			throw busy("it is running on this instance", null);
 		}
 		this.previousOwner = record.text(JobRecord.OWNER);

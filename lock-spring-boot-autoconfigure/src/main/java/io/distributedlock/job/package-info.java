@@ -36,7 +36,8 @@
  * {@code DueTimeClaims} decide again, and writes the claim. The store accepts a write
  * only from the holder of the lock. Without {@code retryFor}, a claim is final, even if
  * the run then fails or dies.
- * <li><b>Run.</b> The method runs, and {@code HungRuns} warns if it seems to hang.
+ * <li><b>Run.</b> The method runs as one of the {@code ActiveCalls}, and {@code HungRuns}
+ * warns if it seems to hang.
  * <li><b>Finish.</b> The {@code JobRun} writes the outcome, and gives up the lock. Older
  * versions of the library read no record, so the store does not delete the lock at once,
  * but lets it expire. The record marks such a lock as <em>idle</em>.

@@ -8,8 +8,8 @@ import java.util.concurrent.Future;
 import java.util.function.Consumer;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.job.ActiveCalls;
 import io.distributedlock.job.Firing;
-import io.distributedlock.job.HungRuns;
 import io.distributedlock.job.JobDefinition;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.job.JobRun;
@@ -45,13 +45,13 @@ record JobCall(LockedCall call, @Nullable JobRun run) {
 
 	/**
 	 * Warn if this call hangs, and hold back the job's retries and starts until it ends.
-	 * @see HungRuns#watch
+	 * @see ActiveCalls#add
 	 */
 	Consumer<@Nullable Object> watch(@Nullable JobRegistry jobs, Firing firing, @Nullable Thread thread) {
 		for (int i = 0; jobs != null && i < this.call.specs().size(); i++) {
 			JobDefinition job = this.call.definitions().get(i).job();
 			if (job != null) {
-				return jobs.hungRuns().watch(job, this.call.specs().get(i), firing, this.run, thread);
+				return jobs.activeCalls().add(job, this.call.specs().get(i), firing, this.run, thread);
 			}
 		}
 		return (result) -> {
