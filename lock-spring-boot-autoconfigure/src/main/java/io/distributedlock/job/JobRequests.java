@@ -72,7 +72,7 @@ final class JobRequests {
 	}
 
 	/**
-	 * Read the record for a run that holds the lock, and repeat the request if necessary.
+	 * Read the record, and repeat the request if necessary.
 	 */
 	CompletableFuture<Snapshot> read() {
 		return request(() -> this.records.read(this.key));

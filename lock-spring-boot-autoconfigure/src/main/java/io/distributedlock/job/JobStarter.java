@@ -115,6 +115,10 @@ public final class JobStarter implements JobOperations, AopInfrastructureBean {
 			.orElse(null);
 		PlannedTask task = (cron != null) ? cron.source()
 				: tasks.stream().filter(PeriodicTask.class::isInstance).findAny().orElse(null);
+		if (tasks.isEmpty() && this.jobs.tasks().mayBeHiddenByProxy(historyOf(name).job())) {
+			throw invalid(name, "a JDK proxy hides which bean its reactive task belongs to. Give the bean a "
+					+ "class-based proxy, as with 'spring.aop.proxy-target-class=true', or call its method and subscribe to the result");
+		}
 		if (task == null) {
 			throw invalid(name, "this instance knows no repeating schedule of its method. Start it after the startup "
 					+ "of an instance that schedules it, or call its method");

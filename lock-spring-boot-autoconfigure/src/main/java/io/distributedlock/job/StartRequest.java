@@ -98,7 +98,7 @@ final class StartRequest {
 	CompletableFuture<Instant> send() {
 		watch();
 		Objects.requireNonNull(this.jobs.requests(this.name))
-			.peek()
+			.read()
 			.thenAcceptAsync(this::plan, OutageRetry.CHECKS)
 			.exceptionally(this::fail);
 		return this.answer;
@@ -146,6 +146,10 @@ final class StartRequest {
 			fail(ex);
 			throw ex;
 		}
+	}
+
+	PlannedTask task() {
+		return this.task;
 	}
 
 	boolean isFor(String key) {
@@ -228,16 +232,23 @@ final class StartRequest {
 	}
 
 	/**
-	 * Warn once if the started run has made the scheduler of this instance skip a run.
+	 * Log once if the started run has made the scheduler of this instance skip a run.
 	 * @param holder the owner ID in the lock that the skipped run has found
 	 */
-	void checkSkipped(Firing skipped, @Nullable String holder) {
-		if (holder != null && holder.equals(this.owner) && !Objects.equals(skipped.dueTime(), this.firing.dueTime())) {
+	void checkSkipped(JobRun skipped, @Nullable String holder) {
+		Instant due = skipped.firing().dueTime();
+		if (holder != null && holder.equals(this.owner) && !Objects.equals(due, this.firing.dueTime())) {
 			this.owner = null;
-			logger.warn(("Job '%s' skips its due time %s on this instance, because the run that was started on request "
-					+ "for %s still has the lock. If no other instance makes up for it, and the work cannot wait, "
-					+ "call JobOperations.start again after that run.")
-				.formatted(this.name, skipped.dueTime(), this.firing.dueTime()));
+			String message = ("Job '%s' skips its due time %s on this instance, because the run that was started on "
+					+ "request for %s still has the lock. ")
+				.formatted(this.name, due, this.firing.dueTime());
+			if (UnfinishedTasks.isPoller(skipped)) {
+				logger.info(message + "It is due again within a minute.");
+			}
+			else {
+				logger.warn(message + "If no other instance makes up for it, and the work cannot wait, "
+						+ "call JobOperations.start again after that run.");
+			}
 		}
 	}
 
@@ -250,7 +261,9 @@ final class StartRequest {
 		}
 		else if (this.jobs.nanoTime() - this.createdAt >= LIMIT.toNanos()) {
 			fail(new TimeoutException(notStarted(
-					"it has not begun within %d s. Its scheduler or executor is busy, or an aspect has skipped it"
+					("it has not begun within %d s. Its scheduler or executor is busy, or an aspect has skipped it. "
+							+ "If other tasks occupy the scheduler, and all its tasks may run in parallel, raise its pool "
+							+ "size ('spring.task.scheduling.pool.size')")
 						.formatted(LIMIT.toSeconds()))));
 		}
 	}
@@ -269,6 +282,19 @@ final class StartRequest {
 			this.answer.give(failure);
 		}
 		return null;
+	}
+
+	/**
+	 * Warn of a failure, because the caller may ignore the future. A busy job gets no
+	 * warning, as that is the normal answer to a double click.
+	 */
+	private void report(Throwable failure) {
+		if (!(failure instanceof LockNotAcquiredException)) {
+			this.jobs.warnings()
+				.warn(logger,
+						"A request to start job '%s' has failed: %s".formatted(this.name, Futures.message(failure)),
+						"start " + this.name);
+		}
 	}
 
 	LockNotAcquiredException busy(String reason, @Nullable LockHolder holder) {
@@ -297,6 +323,9 @@ final class StartRequest {
 		}
 
 		void give(@Nullable Throwable failure) {
+			if (failure != null && !isDone()) {
+				report(Futures.unwrap(failure));
+			}
 			OutageRetry.CHECKS.execute((failure != null) ? () -> super.completeExceptionally(Futures.unwrap(failure))
 					: () -> complete(StartRequest.this.firing.dueTime()));
 		}

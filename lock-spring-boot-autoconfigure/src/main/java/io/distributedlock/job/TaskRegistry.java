@@ -44,6 +44,11 @@ final class TaskRegistry {
 	 */
 	private final Map<String, Set<PlannedTask>> byName = new ConcurrentHashMap<>();
 
+	/**
+	 * The simple names of the jobs' methods that a reactive task calls on a JDK proxy.
+	 */
+	private final Set<String> proxiedMethods = ConcurrentHashMap.newKeySet();
+
 	private volatile boolean hasJobs;
 
 	private volatile boolean hasJobsInCode;
@@ -57,6 +62,10 @@ final class TaskRegistry {
 		else {
 			this.hasJobsInCode = true;
 		}
+	}
+
+	boolean mayBeHiddenByProxy(JobDefinition job) {
+		return job.hasSchedule() && this.proxiedMethods.contains(simpleName(job.method()));
 	}
 
 	boolean hasJobs() {
@@ -92,6 +101,7 @@ final class TaskRegistry {
 		// the bean. So wrap it if any job's method has the same simple name
 		if (method != null && code.isReactive() && method.contains("$Proxy")
 				&& this.jobMethods.keySet().stream().anyMatch((name) -> name.endsWith(simpleName(method)))) {
+			this.proxiedMethods.add(simpleName(method));
 			return task.wrapped();
 		}
 		Set<PlannedTask> alike = this.untouched.computeIfAbsent(code.entry(), (entry) -> ConcurrentHashMap.newKeySet());

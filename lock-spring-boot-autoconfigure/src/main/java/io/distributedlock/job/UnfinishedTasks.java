@@ -92,7 +92,7 @@ public final class UnfinishedTasks {
 			// A @Retryable has made up for the failure
 			this.failures.values().removeIf((failure) -> failure.run().key().equals(run.key()));
 		}
-		else if (run.firing().source() != null) {
+		else if (run.firing().executedTask() != null) {
 			this.failures.putIfAbsent(run.jobName(), new Failure(run, exception));
 		}
 	}
@@ -147,7 +147,7 @@ public final class UnfinishedTasks {
 	 * {@code retryFor} is no poller, as it owes a run for each due time.
 	 */
 	static boolean isPoller(JobRun run) {
-		PlannedTask task = run.firing().source();
+		PlannedTask task = run.firing().executedTask();
 		Instant due = run.firing().dueTime();
 		return task != null && due != null && !run.history().job().hasRetryFor()
 				&& task.expectedAfter(due.toEpochMilli()).orElse(Long.MAX_VALUE) <= due.toEpochMilli() + SOON;

@@ -18,6 +18,7 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.job.SimulatedDeployment.Instance;
 import io.distributedlock.job.SimulatedDeployment.PlannedFailure;
@@ -26,12 +27,16 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
+import org.springframework.aop.config.AopConfigUtils;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.scheduling.annotation.Scheduled;
 
@@ -204,6 +209,7 @@ class JobOperationsTests {
 		b.act();
 		assertThat(first).succeedsWithin(PATIENCE);
 		assertBusy(second, "another run has begun since the request");
+		assertThat(this.log.warnings()).isEmpty();
 		assertThat(this.dueTimes).containsExactly(SIX, SIX);
 	}
 
@@ -301,6 +307,60 @@ class JobOperationsTests {
 	}
 
 	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void requestThatTimesOutIsReportedUnlessItWasWithdrawn(CapturedOutput output) {
+		Instance instance = add();
+		this.world.until(0);
+		request(instance).cancel(false);
+		request(instance).complete(SIX);
+		this.world.until(1);
+		assertThat(output).doesNotContain("has not begun");
+		CompletableFuture<Instant> answer = request(instance);
+		this.world.until(2);
+		assertFails(answer, TimeoutException.class, "has not begun");
+		assertThat(output.getAll().lines()).filteredOn((line) -> line.contains("has not begun"))
+			.singleElement()
+			.asString()
+			.contains("WARN", "job 'job'", "spring.task.scheduling.pool.size");
+	}
+
+	@Test
+	void requestThatTheStoreFailsIsReported() {
+		Instance instance = add();
+		CompletableFuture<Instant> answer = request(instance);
+		this.world.down = true;
+		instance.act();
+		assertFails(answer, LockStoreException.class, "The store is down");
+		assertThat(this.log.warnings()).singleElement().asString().contains("to start job 'job'", "The store is down");
+	}
+
+	@Test
+	void startWaitsForAReconnection() {
+		Instance instance = add();
+		this.world.until(5);
+		this.world.beforeNextRead = () -> {
+			throw new LockStoreUnavailableException("Not connected", null);
+		};
+		assertThat(start(instance)).succeedsWithin(PATIENCE).isEqualTo(SIX);
+		assertThat(this.dueTimes).containsExactly(SIX, SIX);
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "rate=1h, 1, has failed during the shutdown", "delay=1h, 1, has failed during the shutdown",
+			"delay=10s, 0, due again within a minute" })
+	void startedRunThatAShutdownCutsShortIsReported(String schedule, int warnings, String message) {
+		Instance instance = add(Periodic.class, schedule);
+		this.script.add(() -> {
+			instance.jobs().shutdown().setState(false, () -> true);
+			throw new PlannedFailure();
+		});
+		assertThat(start(instance)).succeedsWithin(PATIENCE);
+		instance.context.close();
+		assertThat(this.log.messages()).anyMatch((line) -> line.contains("'job'") && line.contains(message));
+		assertThat(this.log.warnings()).hasSize(warnings);
+	}
+
+	@Test
 	void shutdownFailsOpenAndLaterRequests() {
 		Instance instance = add();
 		JobOperations operations = operations(instance);
@@ -357,6 +417,32 @@ class JobOperationsTests {
 		assertThat(this.dueTimes.contains(minute(10))).isEqualTo(warnings == 0);
 		assertThat(this.log.warnings()).hasSize(warnings)
 			.allMatch((line) -> line.contains("Job 'job' skips its due time 2026-12-01T06:10:00Z"));
+	}
+
+	@Test
+	void startedRunThatCostsAPollerOneRunGetsNoWarning() {
+		Instance instance = add("cron=0 * * * * *");
+		this.world.until(0);
+		this.script.add(() -> {
+			this.world.skipTo(1);
+			onAnotherThread(instance.scheduler.entries.get(0)::fire);
+		});
+		start(instance);
+		assertThat(this.log.warnings()).isEmpty();
+		assertThat(this.log.messages()).filteredOn((line) -> line.contains("Job 'job' skips its due time"))
+			.singleElement()
+			.asString()
+			.endsWith("still has the lock. It is due again within a minute.");
+	}
+
+	@Test
+	void reactiveJobBehindAJdkProxyIsToldToUseAClassBasedOne() {
+		assertInvalid(add(ReactiveReport.class, "spring.aop.proxy-target-class=false"), "job", "JDK proxy");
+		Instance remedied = register(this.world.add(), ReactiveReport.class);
+		AopConfigUtils.registerAutoProxyCreatorIfNecessary(remedied.context);
+		AopConfigUtils.forceAutoProxyCreatorToUseClassProxying(remedied.context);
+		remedied.context.refresh();
+		assertThat(start(remedied)).succeedsWithin(PATIENCE);
 	}
 
 	@Test
@@ -567,6 +653,45 @@ class JobOperationsTests {
 		@ScheduledLock(name = "job")
 		void run() {
 			this.body.run();
+		}
+
+	}
+
+	static class Periodic {
+
+		private final Runnable body;
+
+		Periodic(Runnable body) {
+			this.body = body;
+		}
+
+		@Scheduled(fixedRateString = "${rate:}", fixedDelayString = "${delay:}", initialDelayString = "10s")
+		@ScheduledLock(name = "job")
+		void run() {
+			this.body.run();
+		}
+
+	}
+
+	interface Report {
+
+		Mono<Void> send();
+
+	}
+
+	static class ReactiveReport implements Report {
+
+		private final Runnable body;
+
+		ReactiveReport(Runnable body) {
+			this.body = body;
+		}
+
+		@Override
+		@Scheduled(cron = "0 0 6 * * *", zone = "UTC")
+		@ScheduledLock(name = "job")
+		public Mono<Void> send() {
+			return Mono.fromRunnable(this.body);
 		}
 
 	}
