@@ -5,6 +5,7 @@ import java.util.concurrent.locks.LockSupport;
 
 import io.distributedlock.LockAlreadyHeldException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockedSection.Origin;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import org.jspecify.annotations.Nullable;
@@ -62,7 +63,8 @@ final class Reentrancy {
 		if ((!inUse && isOccupied(lease)) || !lease.enter()) {
 			return null;
 		}
-		if (leftBehind && this.warnings.isFirst("left behind")) {
+		// A Lock belongs to its thread, so a leader may keep it from task to task
+		if (leftBehind && lease.origin() != Origin.JDK_LOCK && this.warnings.isFirst("left behind")) {
 			logger.warn(("A task has entered lock '%s' without waiting, because an earlier task of its thread '%s' has "
 					+ "not released it. If that task has handed its lease to another thread, or has left it to expire, "
 					+ "call detach() on the lease right after acquiring it. Otherwise the lock does not keep later tasks "

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -110,6 +111,18 @@ class ExpiringLeaseTests {
 				runAsTaskOfSpring(() -> assertThat(this.locks.tryAcquire(EXPORT)).isPresent());
 			}
 			assertThat(log.warnings()).singleElement().asString().contains("lock 'export'", "earlier task", "detach()");
+		}
+	}
+
+	@Test
+	void leaderThatKeepsALockOverItsTasksGetsNoWarning() {
+		Lock ofRegistry = new DistributedLockRegistry(this.locks, EXPORT).obtain("leader");
+		try (OwnLog log = new OwnLog()) {
+			for (Lock lock : List.of(ofRegistry, this.locks.asLock(EXPORT))) {
+				runAsTaskOfSpring(() -> assertThat(lock.tryLock()).isTrue());
+				runAsTaskOfSpring(() -> assertThat(lock.tryLock()).isTrue());
+			}
+			assertThat(log.warnings()).isEmpty();
 		}
 	}
 
