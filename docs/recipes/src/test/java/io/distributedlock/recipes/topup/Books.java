@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.time.OffsetDateTime;
 import java.util.List;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 import javax.sql.DataSource;
 
@@ -52,8 +53,37 @@ class Books {
 			.toList();
 	}
 
-	void age(Duration age) {
-		this.sql.update("update top_up set created = ? where status = 'PENDING'", OffsetDateTime.now().minus(age));
+	List<UUID> pending() {
+		return this.sql.queryForList("select id from top_up where status = 'PENDING'", UUID.class);
+	}
+
+	/**
+	 * Let time pass for the pending rows.
+	 */
+	void age(Duration time) {
+		this.sql.update("""
+				update top_up set created = created - interval '%1$d' second,
+				next_check = next_check - interval '%1$d' second where status = 'PENDING'
+				""".formatted(time.toSeconds()));
+	}
+
+	void skipToNextCheck() {
+		this.sql.update("update top_up set next_check = created where status = 'PENDING'");
+	}
+
+	/**
+	 * Add pending rows of 100 cents for wallet 2, which are two hours old and due.
+	 */
+	List<UUID> addBacklog(int rows) {
+		OffsetDateTime created = OffsetDateTime.now().minusHours(2);
+		List<UUID> ids = Stream.generate(UUID::randomUUID).limit(rows).toList();
+		this.sql.batchUpdate("insert into top_up values (?, 2, 100, 'PENDING', ?, ?)",
+				ids.stream().map((id) -> new Object[] { id, created, created }).toList());
+		return ids;
+	}
+
+	void failBacklog() {
+		this.sql.update("update top_up set status = 'FAILED' where wallet_id = 2 and status = 'PENDING'");
 	}
 
 	void assertAddUpTo(List<Charge> charges) {

@@ -3,8 +3,10 @@ package io.distributedlock.recipes.topup;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 
@@ -27,6 +29,8 @@ class FakeProvider implements Provider {
 	private final Map<UUID, Status> byReference = new ConcurrentHashMap<>();
 
 	private final List<Charge> charges = new CopyOnWriteArrayList<>();
+
+	private final Queue<UUID> lookups = new ConcurrentLinkedQueue<>();
 
 	private final Faults faults;
 
@@ -60,6 +64,7 @@ class FakeProvider implements Provider {
 
 	@Override
 	public Optional<Status> find(UUID id) {
+		this.lookups.add(id);
 		if (this.failingLookups.test(id)) {
 			throw new BrokenConnectionException();
 		}
@@ -68,6 +73,10 @@ class FakeProvider implements Provider {
 
 	void failLookups(Predicate<UUID> ids) {
 		this.failingLookups = ids;
+	}
+
+	List<UUID> lookups() {
+		return List.copyOf(this.lookups);
 	}
 
 	void expireKeys() {

@@ -1,5 +1,6 @@
 package io.distributedlock.recipes.topup;
 
+import java.io.EOFException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -50,6 +51,10 @@ class Faults {
 	}
 
 	static class BrokenConnectionException extends RuntimeException {
+
+		BrokenConnectionException() {
+			super(new EOFException());
+		}
 
 	}
 

@@ -5,6 +5,7 @@ import java.util.UUID;
 
 interface Provider {
 
+	// Must send id as the idempotency key
 	Status charge(UUID id, long cents, String cardToken);
 
 	// Never charges. Empty if the provider has no such charge

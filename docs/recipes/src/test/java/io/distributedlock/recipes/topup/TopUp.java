@@ -23,4 +23,6 @@ class TopUp {
 
 	Instant created = Instant.now();
 
+	Instant nextCheck = this.created.plusSeconds(10);
+
 }

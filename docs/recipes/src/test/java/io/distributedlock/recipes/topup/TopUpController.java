@@ -1,6 +1,10 @@
 package io.distributedlock.recipes.topup;
 
+import java.time.Duration;
+import java.time.Instant;
 import java.util.UUID;
+
+import org.slf4j.LoggerFactory;
 
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.PathVariable;
@@ -28,8 +32,18 @@ class TopUpController {
 		if (cents < 1 || cents > 100_000) {
 			throw new ResponseStatusException(HttpStatus.BAD_REQUEST, "Invalid amount");
 		}
-		return this.ledger.open(id, walletId, cents)
-			.orElseGet(() -> this.ledger.settle(id, walletId, this.provider.charge(id, cents, cardToken)));
+		TopUp topUp = this.ledger.open(id, walletId, cents);
+		boolean keyMayExpire = topUp.created.isBefore(Instant.now().minus(Duration.ofHours(1)));
+		if (topUp.status != Status.PENDING || keyMayExpire) {
+			return topUp.status;
+		}
+		try {
+			return this.ledger.settle(id, walletId, this.provider.charge(id, cents, cardToken));
+		}
+		catch (Exception ex) { // Spring can turn an EOFException into an empty 200
+			LoggerFactory.getLogger(TopUpController.class).warn("Could not complete {}", id, ex);
+			return Status.PENDING;
+		}
 	}
 
 }

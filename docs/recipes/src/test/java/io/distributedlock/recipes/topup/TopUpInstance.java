@@ -9,6 +9,8 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;
 
+import io.distributedlock.recipes.topup.Faults.BrokenConnectionException;
+
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -17,6 +19,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.env.Environment;
 import org.springframework.http.client.SimpleClientHttpRequestFactory;
+import org.springframework.web.client.HttpServerErrorException.GatewayTimeout;
 import org.springframework.web.client.RestClient;
 
 /**
@@ -48,7 +51,13 @@ public class TopUpInstance {
 
 			@Override
 			public Status charge(UUID id, long cents, String cardToken) {
-				return call("/charge/%s/%d/%s".formatted(id, cents, cardToken)).orElseThrow();
+				try {
+					return call("/charge/%s/%d/%s".formatted(id, cents, cardToken)).orElseThrow();
+				}
+				catch (GatewayTimeout ex) {
+					// A provider's own client throws no exception that Spring knows
+					throw new BrokenConnectionException();
+				}
 			}
 
 			@Override

@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -63,7 +64,9 @@ class TopUpIntegrationTests {
 
 	private static final String FAILED = "\"FAILED\"";
 
-	private static final String ERROR = "500";
+	private static final String BUSY = "409";
+
+	private static final String UNAVAILABLE = "503";
 
 	private static final String NO_ANSWER = "no answer";
 
@@ -90,6 +93,10 @@ class TopUpIntegrationTests {
 	private volatile Faults faults = new Faults();
 
 	private volatile FakeProvider provider = new FakeProvider(this.faults);
+
+	private final List<Long> recentRequests = new ArrayList<>();
+
+	private volatile int requestsPerSecond;
 
 	private UUID id;
 
@@ -128,6 +135,7 @@ class TopUpIntegrationTests {
 		this.faults = new Faults();
 		this.provider = new FakeProvider(this.faults);
 		this.provider.failLookups((any) -> true);
+		this.requestsPerSecond = Integer.MAX_VALUE;
 		this.books.reset();
 		// An instance that an earlier test has killed may still have a lock
 		loseLocks();
@@ -147,7 +155,7 @@ class TopUpIntegrationTests {
 	void doubleClickOnTwoInstancesIsOneTopUp() {
 		List<CompletableFuture<String>> clicks = List.of(this.first.send(this.id, 1, 100, FakeProvider.GOOD_CARD),
 				this.second.send(this.id, 1, 100, FakeProvider.GOOD_CARD));
-		assertThat(clicks).map(CompletableFuture::join).contains(PAID).isSubsetOf(PAID, PENDING);
+		assertThat(clicks).map(CompletableFuture::join).contains(PAID).isSubsetOf(PAID, PENDING, BUSY);
 		assertThat(this.books.balance(1)).isEqualTo(100);
 	}
 
@@ -162,10 +170,11 @@ class TopUpIntegrationTests {
 	@Test
 	void lostReplyIsCreditedOnceAlthoughTheKeyHasExpired() {
 		this.faults.breakConnectionAt(Step.CHARGED);
-		assertThat(this.first.topUp(this.id)).isEqualTo(ERROR);
+		assertThat(this.first.topUp(this.id)).isEqualTo(PENDING);
+		this.books.age(Duration.ofHours(25));
 		this.provider.expireKeys();
 		assertThat(this.second.topUp(this.id)).isEqualTo(PENDING);
-		awaitJob();
+		awaitJobWithoutBackOff();
 		assertThat(this.first.topUp(this.id)).isEqualTo(PAID);
 	}
 
@@ -206,8 +215,8 @@ class TopUpIntegrationTests {
 	void outageOfRedisDelaysTheCreditAndPreventsNewCharges() throws Exception {
 		this.faults.at(Step.CHARGED, () -> this.redis.stop());
 		try {
-			assertThat(this.first.topUp(this.id)).isEqualTo(ERROR);
-			assertThat(this.second.topUp(UUID.randomUUID())).isEqualTo(ERROR);
+			assertThat(this.first.topUp(this.id)).isEqualTo(PENDING);
+			assertThat(this.second.topUp(UUID.randomUUID())).isEqualTo(UNAVAILABLE);
 			assertThat(this.books.statuses()).containsExactly(Status.PENDING);
 			assertThat(this.provider.charges()).hasSize(1);
 		}
@@ -218,25 +227,96 @@ class TopUpIntegrationTests {
 		assertThat(this.books.balance(1)).isEqualTo(100);
 	}
 
-	@ParameterizedTest(name = "{0} leaves {1}, and ends as {2}")
-	@CsvSource({ "OPENING, , PAID", "OPENED, PENDING, FAILED", "SENT, PENDING, PAID", "CHARGED, PENDING, PAID",
-			"SETTLING, PENDING, PAID", "SETTLED, PAID, PAID" })
-	void killAfterAStepIsRepaired(Step step, Status leftBehind, Status end) {
+	@ParameterizedTest(name = "{0} leaves {1}")
+	@CsvSource({ "OPENING, ", "OPENED, PENDING", "SENT, PENDING", "CHARGED, PENDING", "SETTLING, PENDING",
+			"SETTLED, PAID" })
+	void killAfterAStepIsRepaired(Step step, Status leftBehind) {
 		this.faults.at(step, this.first::kill);
 		assertThat(this.first.topUp(this.id)).isEqualTo(NO_ANSWER);
 		assertThat(this.books.statuses()).isEqualTo((leftBehind != null) ? List.of(leftBehind) : List.of());
-		if (step == Step.OPENED) {
-			this.books.age(Duration.ofHours(25));
+		// The job cannot repair a charge that was never sent
+		if (step != Step.OPENED) {
+			awaitJob();
+			this.provider.expireKeys();
 		}
-		awaitJob();
 		// The killed instance may keep its lock until the ttl ends
-		await().untilAsserted(() -> assertThat(this.second.topUp(this.id)).isEqualTo("\"" + end + "\""));
-		assertThat(this.books.balance(1)).isEqualTo((end == Status.PAID) ? 100 : 0);
+		await().untilAsserted(() -> assertThat(this.second.topUp(this.id)).isEqualTo(PAID));
+		assertThat(this.books.balance(1)).isEqualTo(100);
+	}
+
+	@Test
+	void gracefulShutdownDuringTheChargeCompletesTheTopUp() {
+		this.faults.at(Step.CHARGED, () -> {
+			// Process.destroy would also close the input, which halts the instance
+			this.first.process.toHandle().destroy();
+			await().until(() -> this.first.send(this.id, 3, 100, FakeProvider.GOOD_CARD)
+				.completeOnTimeout(NO_ANSWER, 5, TimeUnit.SECONDS)
+				.join(), NO_ANSWER::equals);
+		});
+		assertThat(this.first.topUp(this.id)).isEqualTo(PAID);
+		await().until(() -> !this.first.process.isAlive());
+	}
+
+	@Test
+	void repeatAfterABusyLockIsCharged() {
+		this.faults.at(Step.OPENING, () -> assertThat(this.second.topUp(this.id)).isEqualTo(BUSY));
+		assertThat(this.first.topUp(UUID.randomUUID())).isEqualTo(PAID);
+		assertThat(this.second.topUp(this.id)).isEqualTo(PAID);
+	}
+
+	@Test
+	void slowChargeBlocksNeitherItsRepeatNorItsWallet() {
+		this.faults.at(Step.SENT, () -> {
+			assertThat(this.first.topUp(UUID.randomUUID())).isEqualTo(PAID);
+			assertThat(this.first.topUp(this.id)).isEqualTo(PAID);
+		});
+		assertThat(this.second.topUp(this.id)).isEqualTo(PAID);
+		assertThat(this.books.balance(1)).isEqualTo(200);
+	}
+
+	@Test
+	void repeatCompletesATopUpThatTheProviderHasTurnedAway() {
+		this.requestsPerSecond = 0;
+		assertThat(this.first.topUp(this.id)).isEqualTo(PENDING);
+		this.requestsPerSecond = Integer.MAX_VALUE;
+		assertThat(this.second.topUp(this.id)).isEqualTo(PAID);
+	}
+
+	@Test
+	void chargeThatAppearsDaysLateIsCredited() {
+		this.provider.failLookups((any) -> false);
+		this.faults.breakConnectionAt(Step.SENT);
+		this.first.topUp(this.id);
+		this.books.age(Duration.ofDays(3));
+		await().until(() -> this.provider.lookups().contains(this.id));
+		this.provider.complete(this.id, 100);
+		awaitJobWithoutBackOff();
+		assertThat(this.books.balance(1)).isEqualTo(100);
+	}
+
+	@Test
+	void backlogLeavesRoomForLiveChargesAndFreshRows() {
+		this.provider.failLookups((any) -> false);
+		this.requestsPerSecond = 25;
+		List<UUID> backlog = this.books.addBacklog(10_000);
+		await().until(() -> !this.provider.lookups().isEmpty());
+		List<String> answers = new ArrayList<>();
+		await().pollInterval(Duration.ofMillis(250)).until(() -> {
+			answers.add(this.first.topUp(UUID.randomUUID()));
+			return answers.size() == 40;
+		});
+		assertThat(answers).containsOnly(PAID);
+		this.faults.breakConnectionAt(Step.CHARGED);
+		assertThat(this.first.topUp(this.id)).isEqualTo(PENDING);
+		await().until(() -> this.books.balance(1) == 41 * 100);
+		assertThat(this.provider.lookups()).filteredOn(backlog::contains).doesNotHaveDuplicates();
+		this.books.failBacklog();
 	}
 
 	@Test
 	void manyDoubleClicksAddUpDespiteLostLocksLostRepliesAndAKill() throws Exception {
 		this.provider.failLookups((any) -> false);
+		List<Callable<String>> repeats = new ArrayList<>();
 		for (int round = 0; round < 20; round++) {
 			this.faults.breakConnectionAt(Step.CHARGED);
 			this.faults.at(Step.SETTLING, (round != 15) ? this::loseLocks : this.first::kill);
@@ -244,13 +324,26 @@ class TopUpIntegrationTests {
 			for (int i = 0; i < 10; i++) {
 				UUID form = UUID.randomUUID();
 				String card = (i != 0) ? FakeProvider.GOOD_CARD : FakeProvider.DECLINED_CARD;
-				clicks.add(this.first.send(form, 1 + i % 2, 1 + round * 10 + i, card));
-				clicks.add(this.second.send(form, 1 + i % 2, 1 + round * 10 + i, card));
+				long wallet = 1 + i % 2;
+				long cents = 1 + round * 10 + i;
+				clicks.add(this.first.send(form, wallet, cents, card));
+				clicks.add(this.second.send(form, wallet, cents, card));
+				repeats.add(() -> this.second.send(form, wallet, cents, card).join());
 			}
 			clicks.forEach(CompletableFuture::join);
 		}
-		assertThat(this.provider.charges()).hasSizeGreaterThan(50);
-		this.books.age(Duration.ofHours(25));
+		for (Callable<String> repeat : repeats) {
+			await().pollDelay(Duration.ZERO).until(repeat, List.of(PAID, FAILED)::contains);
+		}
+		assertThat(this.provider.charges()).hasSize(180);
+	}
+
+	private void awaitJobWithoutBackOff() {
+		this.provider.failLookups((any) -> false);
+		await().untilAsserted(() -> {
+			this.books.skipToNextCheck();
+			assertThat(this.books.pending()).isEmpty();
+		});
 	}
 
 	private void awaitJob() {
@@ -288,6 +381,10 @@ class TopUpIntegrationTests {
 	private void answer(HttpExchange exchange) throws IOException {
 		String[] path = exchange.getRequestURI().getPath().split("/", -1);
 		try {
+			if (!path[1].equals("step") && !admit()) {
+				exchange.sendResponseHeaders(429, -1);
+				return;
+			}
 			Status status = switch (path[1]) {
 				case "charge" -> this.provider.charge(UUID.fromString(path[2]), Long.parseLong(path[3]), path[4]);
 				case "find" -> this.provider.find(UUID.fromString(path[2])).orElse(null);
@@ -309,6 +406,12 @@ class TopUpIntegrationTests {
 		finally {
 			exchange.close();
 		}
+	}
+
+	private synchronized boolean admit() {
+		long now = System.nanoTime();
+		this.recentRequests.removeIf((time) -> now - time > TimeUnit.SECONDS.toNanos(1));
+		return this.recentRequests.size() < this.requestsPerSecond && this.recentRequests.add(now);
 	}
 
 	private List<String> command(Path portFile) {

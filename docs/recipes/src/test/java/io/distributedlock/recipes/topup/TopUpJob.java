@@ -1,8 +1,5 @@
 package io.distributedlock.recipes.topup;
 
-import java.time.Duration;
-import java.time.Instant;
-
 import org.slf4j.LoggerFactory;
 
 import org.springframework.scheduling.annotation.Scheduled;
@@ -20,16 +17,16 @@ class TopUpJob {
 		this.provider = provider;
 	}
 
-	@Scheduled(fixedDelayString = "10s")
+	@Scheduled(fixedDelayString = "1s")
 	void settlePending() {
-		Instant yesterday = Instant.now().minus(Duration.ofDays(1));
-		for (TopUp topUp : this.ledger.pending()) {
+		for (TopUp topUp : this.ledger.claimDue()) {
 			try {
-				Status ifUnknown = topUp.created.isBefore(yesterday) ? Status.FAILED : Status.PENDING;
-				this.ledger.settle(topUp.id, topUp.walletId, this.provider.find(topUp.id).orElse(ifUnknown));
+				this.provider.find(topUp.id)
+					.filter((outcome) -> outcome != Status.PENDING)
+					.ifPresent((outcome) -> this.ledger.settle(topUp.id, topUp.walletId, outcome));
 			}
-			catch (RuntimeException ex) { // one bad row must not end the loop
-				LoggerFactory.getLogger(TopUpJob.class).error("Could not settle {}", topUp.id, ex);
+			catch (Exception ex) { // one bad row must not end the loop
+				LoggerFactory.getLogger(TopUpJob.class).warn("Could not settle {}: {}", topUp.id, ex.toString());
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package io.distributedlock.recipes.topup;
 
 import java.time.Duration;
-import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
@@ -10,26 +9,24 @@ import java.util.concurrent.atomic.AtomicReference;
 
 import javax.sql.DataSource;
 
-import io.distributedlock.DistributedLock;
 import io.distributedlock.LockLostException;
-import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
-import io.distributedlock.recipes.topup.Faults.BrokenConnectionException;
 import io.distributedlock.test.AutoConfigureTestLocks;
 import io.distributedlock.test.Simulation;
 import io.distributedlock.test.TestLocks;
-import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.beans.factory.annotation.Autowired;
@@ -37,6 +34,8 @@ import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
@@ -50,14 +49,14 @@ import org.springframework.test.web.servlet.MockMvc;
 import org.springframework.test.web.servlet.request.MockMvcRequestBuilders;
 import org.springframework.test.web.servlet.setup.MockMvcBuilders;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
-import org.springframework.transaction.annotation.Transactional;
-import org.springframework.util.Assert;
+import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.web.servlet.handler.WebRequestHandlerInterceptorAdapter;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.mockito.Mockito.mock;
 
 /**
@@ -68,6 +67,7 @@ import static org.mockito.Mockito.mock;
 		properties = { "distributed-lock.wait-time=0", "distributed-lock.ttl=10m",
 				"spring.jpa.hibernate.ddl-auto=none" })
 @AutoConfigureTestLocks
+@ExtendWith(OutputCaptureExtension.class)
 class TopUpTests {
 
 	private static final String WALLET = "wallet::1";
@@ -113,7 +113,7 @@ class TopUpTests {
 	@ValueSource(booleans = { false, true })
 	void doubleClickIsOneTopUp(boolean openInView) throws Exception {
 		serve(openInView);
-		this.faults.at(Step.SENT, () -> assertThat(elsewhere(() -> topUp(this.id))).isEqualTo(Status.PENDING));
+		this.faults.at(Step.SENT, () -> assertThat(elsewhere(() -> topUp(this.id))).isEqualTo(Status.PAID));
 		assertThat(topUp(this.id)).isEqualTo(Status.PAID);
 		assertThat(topUp(this.id)).isEqualTo(Status.PAID);
 		assertThat(this.books.balance(1)).isEqualTo(100);
@@ -147,13 +147,15 @@ class TopUpTests {
 		breakRequestAt(Step.CHARGED, this.id);
 		assertThat(this.books.balance(1)).isZero();
 		runJob();
+		assertThat(this.books.balance(1)).isEqualTo(100);
 		assertThat(topUp(this.id)).isEqualTo(Status.PAID);
 	}
 
 	@Test
-	void jobRecordsADeclineWhoseReplyWasLost() {
+	void jobRecordsADeclineWhoseReplyWasLost() throws Exception {
 		this.faults.breakConnectionAt(Step.CHARGED);
-		assertThatException().isThrownBy(() -> post(this.id, 1, "100", FakeProvider.DECLINED_CARD));
+		post(this.id, 1, "100", FakeProvider.DECLINED_CARD);
+		assertThat(this.books.statuses()).containsExactly(Status.PENDING);
 		runJob();
 		assertThat(this.books.statuses()).containsExactly(Status.FAILED);
 	}
@@ -161,47 +163,109 @@ class TopUpTests {
 	@Test
 	void repeatAfterTheKeyHasExpiredDoesNotChargeAgain() throws Exception {
 		breakRequestAt(Step.CHARGED, this.id);
-		this.books.age(Duration.ofDays(30));
+		this.books.age(Duration.ofMinutes(61));
 		this.provider.expireKeys();
 		assertThat(topUp(this.id)).isEqualTo(Status.PENDING);
 		assertThat(this.provider.charges()).hasSize(1);
 	}
 
-	@Test
-	void requestThatNeverReachedTheProviderFailsAfterADayWithoutACharge() throws Exception {
-		breakRequestAt(Step.SENT, this.id);
-		this.books.age(Duration.ofHours(23));
-		runJob();
-		assertThat(topUp(this.id)).isEqualTo(Status.PENDING);
-		this.books.age(Duration.ofHours(25));
-		runJob();
-		assertThat(topUp(this.id)).isEqualTo(Status.FAILED);
-		assertThat(this.provider.charges()).isEmpty();
-	}
-
-	@Test
-	void chargeThatArrivesAfterTheJobHasLookedIsCredited() {
-		breakRequestAt(Step.SENT, this.id);
-		runJob();
-		this.provider.complete(this.id, 100);
-		runJob();
-		assertThat(this.books.balance(1)).isEqualTo(100);
-	}
-
-	@Test
-	void requestThatResumesAfterTheJobHasGivenUpIsCredited() throws Exception {
-		this.faults.at(Step.SENT, () -> {
-			this.books.age(Duration.ofHours(25));
-			runJob();
-			assertThat(this.books.statuses()).containsExactly(Status.FAILED);
-		});
+	@ParameterizedTest
+	@EnumSource(names = { "SENT", "CHARGED" })
+	void repeatCompletesATopUpAfterAnErrorOfTheProvider(Step step) throws Exception {
+		breakRequestAt(step, this.id);
+		this.books.age(Duration.ofMinutes(50));
 		assertThat(topUp(this.id)).isEqualTo(Status.PAID);
 	}
 
 	@Test
-	void outdatedLookupDoesNotReopenADecline() throws Exception {
-		post(this.id, 1, "100", FakeProvider.DECLINED_CARD);
-		assertThat(this.ledger.settle(this.id, 1, Status.PENDING)).isEqualTo(Status.FAILED);
+	void brokenConnectionToTheProviderIsLoggedAndAnsweredWithPending(CapturedOutput log) throws Exception {
+		this.faults.breakConnectionAt(Step.CHARGED);
+		assertThat(post(this.id, 1, "100", FakeProvider.GOOD_CARD).getContentAsString()).contains("PENDING");
+		assertThat(log).contains("Could not complete " + this.id, "EOFException");
+	}
+
+	@Test
+	void chargeThatAppearsDaysLateIsCredited() {
+		breakRequestAt(Step.SENT, this.id);
+		runJobAfter(Duration.ofDays(3));
+		this.provider.complete(this.id, 100);
+		runJobAfter(Duration.ofDays(3).plusHours(1));
+		assertThat(this.books.balance(1)).isEqualTo(100);
+	}
+
+	@Test
+	void requestThatNeverReachedTheProviderWaitsForAnOperator() throws Exception {
+		breakRequestAt(Step.SENT, this.id);
+		runJobAfter(Duration.ofDays(365));
+		assertThat(topUp(this.id)).isEqualTo(Status.PENDING);
+		this.ledger.settle(this.id, 1, Status.FAILED);
+		assertThat(topUp(this.id)).isEqualTo(Status.FAILED);
+		assertThat(this.provider.charges()).isEmpty();
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "good, PAID, FAILED", "declined, FAILED, PAID" })
+	void resultIsFinalAndOnlyAContradictionIsLogged(String card, Status stored, Status opposite, CapturedOutput log)
+			throws Exception {
+		post(this.id, 1, "100", card);
+		assertThat(this.ledger.settle(this.id, 1, stored)).isEqualTo(stored);
+		assertThat(this.ledger.settle(this.id, 1, Status.PENDING)).isEqualTo(stored);
+		assertThat(log).doesNotContain(this.id + " is ");
+		assertThat(this.ledger.settle(this.id, 1, opposite)).isEqualTo(stored);
+		assertThat(log).containsPattern("ERROR.*%s is %s, but was reported as %s".formatted(this.id, stored, opposite));
+	}
+
+	@Test
+	void webhookThatOvertakesTheReplyCreditsOnce() throws Exception {
+		this.faults.at(Step.CHARGED, () -> elsewhere(() -> this.ledger.settle(this.id, 1, Status.PAID)));
+		assertThat(topUp(this.id)).isEqualTo(Status.PAID);
+	}
+
+	@Test
+	void webhookCannotCreditAnotherWallet() {
+		breakRequestAt(Step.CHARGED, this.id);
+		assertThatIllegalArgumentException().isThrownBy(() -> this.ledger.settle(this.id, 2, Status.PAID));
+	}
+
+	@Test
+	void backlogIsWorkedOffFiveRowsAtATimeBehindAFreshRow() {
+		this.books.addBacklog(9).forEach((old) -> this.provider.complete(old, 100));
+		breakRequestAt(Step.CHARGED, this.id);
+		runJobAfter(Duration.ofSeconds(11));
+		assertThat(this.provider.lookups()).hasSize(5).startsWith(this.id);
+	}
+
+	@ParameterizedTest(name = "lookups fail: {0}")
+	@ValueSource(booleans = { false, true })
+	void rowIsCheckedAgainWhenItsAgeHasDoubled(boolean lookupsFail) {
+		this.books.addBacklog(1);
+		this.provider.failLookups((any) -> lookupsFail);
+		for (int hours = 2; hours < 20; hours++) {
+			runJobAfter(Duration.ofHours(1));
+		}
+		assertThat(this.provider.lookups()).as("at about 3, 6 and 12 hours").hasSize(3);
+		this.books.failBacklog();
+	}
+
+	@Test
+	void claimLocksItsRowsWithoutBlockingAnotherJob(@Autowired TransactionTemplate transaction) {
+		this.provider.complete(this.books.addBacklog(1).get(0), 100);
+		transaction.executeWithoutResult((status) -> {
+			assertThat(this.ledger.claimDue()).hasSize(1);
+			assertThatNoException().isThrownBy(() -> assertThat(elsewhere(this.ledger::claimDue)).isEmpty());
+		});
+	}
+
+	@Test
+	void jobTakesNoLockForRowsThatAreStillPending(CapturedOutput log) throws Exception {
+		breakRequestAt(Step.SENT, UUID.randomUUID());
+		post(this.id, 1, "100", FakeProvider.SLOW_CARD);
+		Simulation busy = this.locks.holdElsewhere(WALLET);
+		runJob();
+		busy.close();
+		assertThat(this.provider.lookups()).hasSize(2);
+		assertThat(log).doesNotContain("Could not settle");
+		this.books.pending().forEach((pending) -> this.provider.complete(pending, 100));
 	}
 
 	@Test
@@ -251,11 +315,10 @@ class TopUpTests {
 
 	@ParameterizedTest(name = "outage: {0}")
 	@ValueSource(booleans = { false, true })
-	void jobCreditsAChargeOnceItGetsTheLock(boolean outage) {
+	void jobCreditsAChargeOnceItGetsTheLock(boolean outage) throws Exception {
 		AtomicReference<Simulation> fault = new AtomicReference<>();
 		this.faults.at(Step.CHARGED, () -> fault.set(outage ? this.locks.outage() : this.locks.holdElsewhere(WALLET)));
-		assertThatException().isThrownBy(() -> topUp(this.id))
-			.withCauseInstanceOf(outage ? LockStoreUnavailableException.class : LockNotAcquiredException.class);
+		assertThat(topUp(this.id)).isEqualTo(Status.PENDING);
 		runJob();
 		assertThat(this.books.statuses()).containsExactly(Status.PENDING);
 		fault.get().close();
@@ -282,7 +345,7 @@ class TopUpTests {
 	void withoutRetryableTheJobRepairsAnUnnoticedLoss() {
 		otherInstance().run((other) -> {
 			this.faults.at(Step.SETTLING, () -> elsewhere(() -> topUpOn(other.getBean(Ledger.class))));
-			assertThatException().isThrownBy(() -> topUp(this.id)).withCauseInstanceOf(LockLostException.class);
+			assertThat(topUp(this.id)).isEqualTo(Status.PENDING);
 		});
 		runJob();
 		assertThat(this.books.balance(1)).isEqualTo(107);
@@ -314,18 +377,6 @@ class TopUpTests {
 	}
 
 	@Test
-	void orderAcceptsANewIdOnlyAfterAFailure(@Autowired Orders orders) {
-		UUID second = UUID.randomUUID();
-		assertThat(orders.open(this.id, 1)).isEmpty();
-		assertThat(orders.open(this.id, 1)).contains(Status.PENDING);
-		assertThatIllegalStateException().isThrownBy(() -> orders.open(second, 1));
-		this.ledger.settle(this.id, 1, this.provider.charge(this.id, 100, FakeProvider.DECLINED_CARD));
-		assertThat(orders.open(second, 1)).isEmpty();
-		this.ledger.settle(second, 1, this.provider.charge(second, 100, FakeProvider.GOOD_CARD));
-		assertThatIllegalStateException().isThrownBy(() -> orders.open(UUID.randomUUID(), 1));
-	}
-
-	@Test
 	void jobIsScheduled(@Autowired ScheduledTaskHolder tasks) {
 		assertThat(tasks.getScheduledTasks()).singleElement().asString().endsWith("TopUpJob.settlePending");
 	}
@@ -341,12 +392,19 @@ class TopUpTests {
 	}
 
 	private void runJob() {
+		this.books.skipToNextCheck();
+		runJobAfter(Duration.ZERO);
+	}
+
+	private void runJobAfter(Duration time) {
+		this.books.age(time);
 		new TopUpJob(this.ledger, this.provider).settlePending();
 	}
 
 	private void breakRequestAt(Step step, UUID id) {
 		this.faults.breakConnectionAt(step);
-		assertThatException().isThrownBy(() -> topUp(id)).withCauseInstanceOf(BrokenConnectionException.class);
+		assertThatNoException().isThrownBy(() -> post(id, 1, "100", FakeProvider.GOOD_CARD));
+		assertThat(this.books.pending()).contains(id);
 	}
 
 	private Status topUp(UUID id) throws Exception {
@@ -397,7 +455,7 @@ class TopUpTests {
 
 	@Configuration(proxyBeanMethods = false)
 	@EnableAutoConfiguration
-	@Import({ TopUpConfiguration.class, Ledger.class, Orders.class })
+	@Import({ TopUpConfiguration.class, Ledger.class })
 	static class Application {
 
 		private volatile Faults faults;
@@ -416,33 +474,6 @@ class TopUpTests {
 		@Bean
 		TaskScheduler taskScheduler() {
 			return mock(TaskScheduler.class);
-		}
-
-	}
-
-	/**
-	 * The advice for orders. A wallet stands for an order of 100 cents.
-	 */
-	static class Orders {
-
-		private final Ledger ledger;
-
-		private final EntityManager entities;
-
-		Orders(Ledger ledger, EntityManager entities) {
-			this.ledger = ledger;
-			this.entities = entities;
-		}
-
-		@DistributedLock(name = "wallet", key = "#order", fenced = true)
-		@Transactional
-		Optional<Status> open(UUID id, long order) {
-			Assert.state(this.entities.createQuery("from TopUp where walletId = ?1 and id <> ?2 and status <> FAILED")
-				.setParameter(1, order)
-				.setParameter(2, id)
-				.getResultList()
-				.isEmpty(), "Another payment is pending or paid");
-			return this.ledger.open(id, order, 100);
 		}
 
 	}
