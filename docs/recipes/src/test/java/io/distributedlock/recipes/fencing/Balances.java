@@ -6,6 +6,7 @@ import io.distributedlock.LockLostException;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.util.Assert;
 
 /**
  * The example of a check of the fencing token.
@@ -20,6 +21,7 @@ class Balances {
 
 	@DistributedLock(name = "wallet", key = "#id")
 	void deposit(long id, long cents, @Nullable LockLease lease) {
+		Assert.isTrue(cents > 0, "Invalid amount");
 		long token = lease.fencingToken();
 		this.sql.update("update wallet set token = ? where id = ? and token < ?", token, id, token);
 		long sum = cents + this.sql.queryForObject("select cents from wallet where id = ?", Long.class, id);

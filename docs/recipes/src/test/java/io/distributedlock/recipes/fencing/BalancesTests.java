@@ -29,6 +29,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
@@ -87,6 +88,12 @@ class BalancesTests {
 				balances.deposit(1, 100, null);
 				assertThat(balance()).isEqualTo(111);
 			});
+	}
+
+	@Test
+	void negativeAmountIsRefused() {
+		assertThatIllegalArgumentException().isThrownBy(() -> new Balances(this.sql).deposit(1, -1, mock()));
+		assertThat(balance()).isZero();
 	}
 
 	private long balance() {
