@@ -1,12 +1,17 @@
 package io.distributedlock.interceptor;
 
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.DuplicateCallException;
 import io.distributedlock.OnContention;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
@@ -15,11 +20,15 @@ import io.distributedlock.testsupport.OwnLog;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import reactor.core.publisher.Mono;
 
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
  * Tests the warnings about methods whose {@code onceFor} refuses new work, and the
@@ -99,6 +108,47 @@ class OnceWarningsTests {
 		assertThat(StartWarnings.of(DistinctOverloads.class)).isEmpty();
 	}
 
+	static Stream<BiConsumer<Requests, String>> callsWithParts() {
+		return Stream.of((bean, id) -> bean.joined("acme", id), (bean, id) -> bean.joined(id, "7"),
+				(bean, id) -> bean.prefixed(new Paid(id)), Requests::afterConstant,
+				(bean, id) -> bean.formatted("acme", id), (bean, id) -> bean.future(id).join(),
+				(bean, id) -> bean.mono(id).block());
+	}
+
+	@ParameterizedTest
+	@MethodSource("callsWithParts")
+	void duplicateIsReportedOnceIfAPartOfItsKeyIsBlank(BiConsumer<Requests, String> call) {
+		Requests requests = proxy(new Requests());
+		List.of("1", "1", " 2\n", " 2\n", "?", "?", "").forEach((id) -> call.accept(requests, id));
+		assertThat(this.log.warnings()).isEmpty();
+		List.of("", "").forEach((id) -> call.accept(requests, id));
+		assertThat(this.log.warnings()).singleElement()
+			.asString()
+			.contains("Requests.", "refused as a duplicate", "blank")
+			.doesNotContain("acme");
+	}
+
+	@Test
+	void blankPartKeepsTheOutcomeAndIsNotEvaluatedAgain() {
+		Requests requests = proxy(new Requests());
+		Iterator<String> ids = List.of(" ", " ", "unused").iterator();
+		requests.next(ids);
+		assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> requests.next(ids));
+		assertThat(ids).hasNext();
+		assertThat(this.log.warnings()).singleElement().asString().contains("blank");
+	}
+
+	@Test
+	void duplicateWithAnOptionalPartOrASeparatorInAPartStaysQuiet() {
+		Requests requests = proxy(new Requests());
+		for (int i = 0; i < 2; i++) {
+			requests.joined("acme", ":");
+			requests.formatted(":a:", "::");
+			requests.optional("7", "");
+		}
+		assertThat(this.log.warnings()).isEmpty();
+	}
+
 	@SuppressWarnings("unchecked")
 	private <T> T proxy(T bean) {
 		LockAdvisor advisor = new LockAdvisor(() -> this.locks);
@@ -149,6 +199,47 @@ class OnceWarningsTests {
 
 		@DistributedLock(name = "a", key = "{#id}", onceFor = "1h")
 		void single(String id) {
+		}
+
+	}
+
+	static class Requests {
+
+		@DistributedLock(name = "a", key = "#tenant + ':' + #id", onceFor = "1h", onContention = OnContention.SKIP)
+		void joined(String tenant, String id) {
+		}
+
+		@DistributedLock(name = "a", key = "'order:' + #event.order", onceFor = "1h", onContention = OnContention.SKIP)
+		void prefixed(Paid event) {
+		}
+
+		@DistributedLock(name = "a", key = "T(java.io.File).separator + #id", onceFor = "1h",
+				onContention = OnContention.SKIP)
+		void afterConstant(String id) {
+		}
+
+		@DistributedLock(name = "a", key = "T(String).format('%s:%s', #tenant, #id)", onceFor = "1h",
+				onContention = OnContention.SKIP)
+		void formatted(String tenant, String id) {
+		}
+
+		@DistributedLock(name = "a", key = "'order:'.concat(#id)", onceFor = "1h", onContention = OnContention.SKIP)
+		CompletableFuture<String> future(String id) {
+			return CompletableFuture.completedFuture(id);
+		}
+
+		@DistributedLock(name = "a", key = "'order:' + #id", onceFor = "1h", onContention = OnContention.SKIP)
+		Mono<String> mono(String id) {
+			return Mono.just(id);
+		}
+
+		@DistributedLock(name = "a", key = "'order:' + #ids.next()", onceFor = "1h")
+		void next(Iterator<String> ids) {
+		}
+
+		@DistributedLock(name = "a", key = "#id + ':' + (#coupon ?: '')", onceFor = "1h",
+				onContention = OnContention.SKIP)
+		void optional(String id, String coupon) {
 		}
 
 	}

@@ -3,6 +3,7 @@ package io.distributedlock.interceptor.call;
 import java.util.List;
 import java.util.function.Supplier;
 
+import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockException;
 import io.distributedlock.LockFailure;
@@ -86,6 +87,9 @@ final class FailureDispatcher {
 	private @Nullable Object handleContention(LockNotAcquiredException reason, MethodInvocation invocation,
 			LockedCall call) throws Throwable {
 		LockDefinition definition = call.definition(reason.getKey());
+		if (reason instanceof DuplicateCallException && definition.key() != null) {
+			definition.key().checkDuplicate(reason.getKey());
+		}
 		if (definition.onContention() == OnContention.SKIP) {
 			call.onSkip().run();
 			notifyListeners(definition, invocation, reason, Outcome.SKIPPED);

@@ -3,6 +3,7 @@ package io.distributedlock.interceptor.key;
 import java.lang.reflect.Method;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -22,12 +23,12 @@ import org.springframework.expression.spel.ast.TypeReference;
  */
 final class FixedText {
 
-	private static final String VALUE = "?";
+	static final String VALUE = "?";
 
 	/**
 	 * A placeholder of {@code String.format} or {@code MessageFormat}.
 	 */
-	private static final Pattern PLACEHOLDER = Pattern.compile("%[-#+ ,(<\\d$.]*[tT]?[a-zA-Z]|\\{\\d+}");
+	static final Pattern PLACEHOLDER = Pattern.compile("%[-#+ ,(<\\d$.]*[tT]?[a-zA-Z]|\\{\\d+}");
 
 	private final Method method;
 
@@ -36,11 +37,17 @@ final class FixedText {
 	 */
 	private final boolean inProjection;
 
-	FixedText(Method method) {
-		this(method, false);
+	/**
+	 * The texts of the nodes that read a constant, as far as they are known.
+	 */
+	private final Map<SpelNode, String> constants;
+
+	FixedText(Method method, Map<SpelNode, String> constants) {
+		this(method, constants, false);
 	}
 
-	private FixedText(Method method, boolean inProjection) {
+	private FixedText(Method method, Map<SpelNode, String> constants, boolean inProjection) {
+		this.constants = constants;
 		this.method = method;
 		this.inProjection = inProjection;
 	}
@@ -56,7 +63,8 @@ final class FixedText {
 			List<String> branches = List.of(of(node.getChild(1)), of(node.getChild(2)));
 			return branches.contains(VALUE) ? VALUE : branches.stream().distinct().collect(Collectors.joining("|"));
 		}
-		return (node instanceof CompoundExpression) ? ofSteps(List.copyOf(KeyCheck.children(node)))
+		return (node instanceof CompoundExpression)
+				? this.constants.getOrDefault(node, ofSteps(List.copyOf(KeyCheck.children(node))))
 				: ofOther(List.of(node));
 	}
 
@@ -70,7 +78,7 @@ final class FixedText {
 			return of(last);
 		}
 		if (last instanceof Projection) {
-			return new FixedText(this.method, true).of(last.getChild(0));
+			return new FixedText(this.method, this.constants, true).of(last.getChild(0));
 		}
 		if (!(last instanceof MethodReference call)) {
 			return ofOther(steps);

@@ -104,6 +104,11 @@ public final class KeyCheck {
 
 	private final Map<SpelNode, ResolvableType> types = new HashMap<>();
 
+	/**
+	 * For each call of a method, the type on which it is called.
+	 */
+	private final Map<SpelNode, ResolvableType> targets = new HashMap<>();
+
 	private final Set<Class<?>> keyTypes = new LinkedHashSet<>();
 
 	private final List<String> doubts = new ArrayList<>();
@@ -173,6 +178,10 @@ public final class KeyCheck {
 	boolean isCollection(SpelNode node) {
 		Class<?> type = unwrap(this.types.getOrDefault(node, UNKNOWN)).toClass();
 		return type.isArray() || Collection.class.isAssignableFrom(type);
+	}
+
+	ConvertedValues convertedValues(SpelNode node) {
+		return new ConvertedValues(node, this.types, this.targets);
 	}
 
 	/**
@@ -309,7 +318,9 @@ public final class KeyCheck {
 		}
 		List<ResolvableType> arguments = children.stream().map((child) -> typeOf(child, scope)).toList();
 		if (node instanceof MethodReference method) {
-			return method(method.getName(), method.isNullSafe() ? unwrap(owner) : owner, arguments);
+			ResolvableType target = method.isNullSafe() ? unwrap(owner) : owner;
+			this.targets.put(node, target);
+			return method(method.getName(), target, arguments);
 		}
 		if (node instanceof Indexer) {
 			return Map.class.isAssignableFrom(owner.toClass()) ? owner.as(Map.class).getGeneric(1) : elementOf(owner);

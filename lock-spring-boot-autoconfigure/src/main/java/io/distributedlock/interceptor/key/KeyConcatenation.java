@@ -1,5 +1,7 @@
 package io.distributedlock.interceptor.key;
 
+import io.distributedlock.InvalidLockKeyException;
+
 import org.springframework.expression.TypedValue;
 import org.springframework.expression.spel.ExpressionState;
 import org.springframework.expression.spel.SpelNode;
@@ -100,7 +102,14 @@ final class KeyConcatenation extends SpelNodeImpl {
 
 	private String text(int operand, TypedValue value, ExpressionState state) {
 		SpelNode part = this.replaced.getChild(operand);
-		return KeyEvaluation.of(state).part(part, value.getValue(), this.layout.separatorAfter(part));
+		Object content = value.getValue();
+		try {
+			return KeyEvaluation.of(state).part(part, content, this.layout.separatorAfter(part));
+		}
+		catch (InvalidLockKeyException ex) {
+			throw (content != null && KeyEvaluation.isListOfKeys(content.getClass())) ? new InvalidLockKeyException(
+					ex.getMessage() + " " + KeyEvaluation.adviceForList(part.toStringAST())) : ex;
+		}
 	}
 
 	@Override

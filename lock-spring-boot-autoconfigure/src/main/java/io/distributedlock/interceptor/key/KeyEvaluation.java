@@ -97,6 +97,16 @@ final class KeyEvaluation {
 		return keys;
 	}
 
+	static boolean isListOfKeys(Class<?> type) {
+		return Collection.class.isAssignableFrom(type)
+				|| (type.isArray() && type != byte[].class && type != char[].class);
+	}
+
+	static String adviceForList(String list) {
+		return "For one lock per element, write key = \"%1$s\", or \"%1$s.!['prefix:' + #this]\" to keep a prefix."
+			.formatted(list);
+	}
+
 	private String key(@Nullable Object value, Supplier<String> subject) {
 		if (this.spelling == Spelling.UNBOXED) {
 			this.wholeKeys.add(value);

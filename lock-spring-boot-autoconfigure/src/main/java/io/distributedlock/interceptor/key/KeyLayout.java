@@ -40,7 +40,7 @@ public final class KeyLayout {
 
 	private final BiFunction<String, String, InvalidLockDefinitionException> invalid;
 
-	private boolean joinsConstant;
+	private final Map<SpelNode, String> joinedConstants = new LinkedHashMap<>();
 
 	private boolean separatesInBranches;
 
@@ -53,6 +53,10 @@ public final class KeyLayout {
 			BiFunction<String, String, InvalidLockDefinitionException> invalid) {
 		this.constants = constants;
 		this.invalid = invalid;
+	}
+
+	Map<SpelNode, String> joinedConstants() {
+		return this.joinedConstants;
 	}
 
 	Set<SpelNode> parts() {
@@ -72,7 +76,7 @@ public final class KeyLayout {
 	 * Return whether earlier versions accept the expression, and so may hold its keys.
 	 */
 	boolean hasFormerSpelling() {
-		return !this.joinsConstant && !this.separatesInBranches;
+		return this.joinedConstants.isEmpty() && !this.separatesInBranches;
 	}
 
 	/**
@@ -151,7 +155,7 @@ public final class KeyLayout {
 				if (!named) {
 					checkLiteral(constant);
 				}
-				this.joinsConstant = true;
+				this.joinedConstants.put(part, constant);
 				between.append(constant);
 			}
 			else if (!isConstant(part)) {

@@ -80,7 +80,7 @@ public final class KeyShape {
 		};
 		Map<String, String> texts = new LinkedHashMap<>();
 		for (SpelNode key : this.keys) {
-			texts.put(text(key, method, named), new FixedText(method).of(key));
+			texts.put(text(key, method, named), new FixedText(method, Map.of()).of(key));
 		}
 		return texts;
 	}

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 import io.distributedlock.InternalApi;
@@ -69,6 +70,10 @@ public final class LockKeyExpression {
 
 	private final boolean collection;
 
+	private final ConvertedValues converted;
+
+	private final Predicate<String> hasBlankPart;
+
 	/**
 	 * The position of the argument if the expression is just an argument, or else null.
 	 */
@@ -97,7 +102,10 @@ public final class LockKeyExpression {
 		this.collection = check.isCollection(parsed);
 		this.argument = argument(parsed, variables);
 		this.node = KeyConcatenation.replaceIn(parsed, layout);
-		check.doubts().forEach((doubt) -> settings.warnings().add(this.description, doubt));
+		this.hasBlankPart = BlankParts.of(text, new FixedText(variables.method(), layout.joinedConstants()).of(parsed));
+		this.converted = check.convertedValues(parsed);
+		this.converted.faultIn("").ifPresent(this::warnOnce);
+		check.doubts().forEach(this::warnOnce);
 		check.keyTypes().forEach((type) -> settings.warnings().checkType(this.description, type));
 	}
 
@@ -147,6 +155,7 @@ public final class LockKeyExpression {
 			boolean partsDiffer = evaluation.spellingsDiffer();
 			boolean partsAreBoxed = evaluation.hasValueClass();
 			List<String> keys = evaluation.keys(value);
+			this.converted.faultIn(keys.get(0)).ifPresent(this::warnOnce);
 			List<LockSpec> specs;
 			if (this.holdFormerKeys && evaluation.spellingsDiffer()) {
 				// If a part was spelled differently, evaluate the expression again. The
@@ -292,6 +301,22 @@ public final class LockKeyExpression {
 							+ "For a combination, join its parts, as in "
 							+ "#a + ':' + #b. To keep these locks, move onceFor to a second @DistributedLock whose key "
 							+ "identifies the request.");
+	}
+
+	/**
+	 * Warn once if a call that was refused as a duplicate has a blank part in its key.
+	 * @param key the whole key of that call
+	 */
+	public void checkDuplicate(String key) {
+		if (this.hasBlankPart.test(key)) {
+			warnOnce("a call was refused as a duplicate, and a part of its key is blank. Different requests "
+					+ "without that value count as one, so only the first of them runs. Unless the part is optional, "
+					+ "reject a blank value before the call.");
+		}
+	}
+
+	private void warnOnce(String problem) {
+		this.settings.warnings().add(this.description, problem);
 	}
 
 	/**
