@@ -280,7 +280,8 @@ final class CommandBatcher {
 
 	private void deliver(LockCommand command, Object reply) {
 		if (reply instanceof List<?> values && values.size() == 1) {
-			String message = Replies.text(values.get(0));
+			// Before Redis 7, some errors in scripts end with a line break
+			String message = Replies.text(values.get(0)).strip();
 			LockStoreException failure = RedisErrors.translate(new RedisCommandExecutionException(message));
 			retryOrFail(command, this.failures.apply(failure));
 		}

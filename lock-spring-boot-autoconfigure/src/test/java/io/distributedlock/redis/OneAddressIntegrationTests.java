@@ -147,7 +147,7 @@ class OneAddressIntegrationTests {
 		LockStore store = start(this.stores.store(TestStores.standalone(replica)), false);
 		await().untilAsserted(
 				() -> assertThatException().isThrownBy(() -> store.acquire(REQUEST, false).toCompletableFuture().join())
-					.withMessageContainingAll("READONLY", "name the primary",
+					.withMessageContainingAll("READONLY", "read only replica. If", "name the primary",
 							"'spring.data.redis.lettuce.read-from=upstream'"));
 	}
 

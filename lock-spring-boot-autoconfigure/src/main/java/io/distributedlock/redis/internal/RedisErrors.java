@@ -69,7 +69,9 @@ public final class RedisErrors {
 			"A key of this lock has another type. Either an instance with an early build of this library uses it "
 					+ "(stop all such instances and let their keys expire: see docs/upgrading/earlier-releases.md), or another program does. "
 					+ "Do not change 'distributed-lock.key-prefix' while instances run: they would no longer exclude each other.",
-			"NOPERM", "Grant the Redis user the lock commands on all keys below 'distributed-lock.key-prefix'.",
+			"NOPERM",
+			"Grant the Redis user the lock commands on all keys below 'distributed-lock.key-prefix'. "
+					+ "On Redis 6.0, they include 'ZRANGEBYSCORE'.",
 			"NOAUTH", "Check the user name and password of the Redis connection.", "WRONGPASS",
 			"Check the user name and password of the Redis connection.");
 
@@ -81,7 +83,8 @@ public final class RedisErrors {
 			"READONLY",
 			"If 'spring.data.redis.host' is a replica, name the primary instead, "
 					+ "or list all nodes in 'spring.data.redis.masterreplica.nodes'. If it leads to any node at random, "
-					+ "set 'spring.data.redis.lettuce.read-from=upstream', provided that this instance reaches all nodes directly.");
+					+ "use an address of the primary alone. Failing that, 'spring.data.redis.lettuce.read-from=upstream' keeps "
+					+ "locks on the primary, but your own connections then go straight to the nodes, and can miss a failover.");
 
 	/**
 	 * Remedies for errors of managed services that refuse commands.
@@ -208,7 +211,7 @@ public final class RedisErrors {
 
 	private static String remedy(String message) {
 		if (TOO_OLD.matcher(message).find()) {
-			return "Locks need Redis 5.0 or later, with its default settings for scripts.";
+			return "Locks need Redis 5.0 or later, without 'lua-replicate-commands no'.";
 		}
 		if (MISSING_IN_SCRIPT.matcher(message).find()) {
 			return "Scripts must be able to use all lock commands, including 'TIME', which some services refuse.";
@@ -222,7 +225,7 @@ public final class RedisErrors {
 	}
 
 	static String withoutFullStop(@Nullable String message) {
-		String text = String.valueOf(message);
+		String text = String.valueOf(message).strip();
 		return text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
 	}
 

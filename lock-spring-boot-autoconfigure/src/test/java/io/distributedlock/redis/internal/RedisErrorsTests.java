@@ -65,6 +65,7 @@ class RedisErrorsTests {
 			"ERR Error compiling script (new function): unexpected symbol|configuration",
 			"ERR invalid expire time in 'set' command|configuration",
 			"ERR This Redis command is not allowed from script|TIME",
+			"@user_script: 150: The user executing the script can't run this command or subcommand|ZRANGEBYSCORE",
 			"CROSSSLOT Keys in request don't hash to the same slot|configuration",
 			"DENIED Redis is running in protected mode|configuration",
 			"NOPROTO unsupported protocol version|configuration",
