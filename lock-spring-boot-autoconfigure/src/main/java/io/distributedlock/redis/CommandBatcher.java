@@ -280,8 +280,7 @@ final class CommandBatcher {
 
 	private void deliver(LockCommand command, Object reply) {
 		if (reply instanceof List<?> values && values.size() == 1) {
-			// Before Redis 7, some errors in scripts end with a line break
-			String message = Replies.text(values.get(0)).strip();
+			String message = Replies.text(values.get(0));
 			LockStoreException failure = RedisErrors.translate(new RedisCommandExecutionException(message));
 			retryOrFail(command, this.failures.apply(failure));
 		}

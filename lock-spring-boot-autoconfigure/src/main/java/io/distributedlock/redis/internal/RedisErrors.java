@@ -233,7 +233,8 @@ public final class RedisErrors {
 		if (failure instanceof CancellationException) {
 			return "the connection was lost";
 		}
-		String message = Futures.message(failure);
+		// Before Redis 7, some errors in scripts end with a line break
+		String message = Futures.message(failure).strip();
 		String remedy = REMEDIES_OF_ADDRESSES.get(code(message));
 		return (remedy != null) ? withoutFullStop(message) + ". " + remedy : message;
 	}
