@@ -13,6 +13,7 @@ import io.distributedlock.LockClosedException;
 import io.distributedlock.LockException;
 import io.distributedlock.LockHolder;
 import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
@@ -260,12 +261,20 @@ final class StartRequest {
 			fail(new LockClosedException(this.name));
 		}
 		else if (this.jobs.nanoTime() - this.createdAt >= LIMIT.toNanos()) {
-			fail(new TimeoutException(notStarted(
-					("it has not begun within %d s. Its scheduler or executor is busy, or an aspect has skipped it. "
-							+ "If other tasks occupy the scheduler, and all its tasks may run in parallel, raise its pool "
-							+ "size ('spring.task.scheduling.pool.size')")
-						.formatted(LIMIT.toSeconds()))));
+			fail(timedOut());
 		}
+	}
+
+	private Exception timedOut() {
+		String late = "it has not begun within %d s. ".formatted(LIMIT.toSeconds());
+		boolean recordWasRead = this.requestTime != Long.MIN_VALUE;
+		if (!recordWasRead) {
+			return new LockStoreUnavailableException(
+					notStarted(late + "Its record is not available. Check the lock store"), null);
+		}
+		return new TimeoutException(notStarted(late + "Its scheduler or executor is busy, or an aspect has skipped it. "
+				+ "If other tasks occupy the scheduler, and all its tasks may run in parallel, raise its pool "
+				+ "size ('spring.task.scheduling.pool.size')"));
 	}
 
 	boolean isOpen() {

@@ -23,6 +23,7 @@ import io.distributedlock.ScheduledLock;
 import io.distributedlock.job.SimulatedDeployment.Instance;
 import io.distributedlock.job.SimulatedDeployment.PlannedFailure;
 import io.distributedlock.testsupport.OwnLog;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -332,6 +333,18 @@ class JobOperationsTests {
 		instance.act();
 		assertFails(answer, LockStoreException.class, "The store is down");
 		assertThat(this.log.warnings()).singleElement().asString().contains("to start job 'job'", "The store is down");
+	}
+
+	@Test
+	void requestThatTimesOutInAnOutageDoesNotBlameTheScheduler() {
+		Instance instance = add();
+		this.world.until(5);
+		this.world.beforeNextRead = () -> {
+			this.world.skipTo(6);
+			Awaitility.await().atMost(PATIENCE).until(() -> !instance.jobs().starter().lastRequest("job").isOpen());
+		};
+		assertFails(instance.jobs().starter().start("job"), LockStoreUnavailableException.class,
+				"Check the lock store");
 	}
 
 	@Test
