@@ -149,6 +149,14 @@ class OnceWarningsTests {
 		assertThat(this.log.warnings()).isEmpty();
 	}
 
+	@Test
+	void sumInAKeyIsNotMistakenForABlankPart() {
+		Requests requests = proxy(new Requests());
+		requests.sum(1, 2);
+		requests.sum(1, 2);
+		assertThat(this.log.warnings()).isEmpty();
+	}
+
 	@SuppressWarnings("unchecked")
 	private <T> T proxy(T bean) {
 		LockAdvisor advisor = new LockAdvisor(() -> this.locks);
@@ -183,6 +191,11 @@ class OnceWarningsTests {
 
 		@DistributedLock(name = "a", key = "{#user, #coupon}", onceFor = "1h")
 		void inline(String user, String coupon) {
+		}
+
+		@DistributedLock(name = "a", key = "T(String).format('%d', #a + #b)", onceFor = "1h",
+				onContention = OnContention.SKIP)
+		void sum(int a, int b) {
 		}
 
 		@DistributedLock(name = "a", key = "#batch.ids", onceFor = "1h")
@@ -240,6 +253,11 @@ class OnceWarningsTests {
 		@DistributedLock(name = "a", key = "#id + ':' + (#coupon ?: '')", onceFor = "1h",
 				onContention = OnContention.SKIP)
 		void optional(String id, String coupon) {
+		}
+
+		@DistributedLock(name = "a", key = "T(String).format('%d', #a + #b)", onceFor = "1h",
+				onContention = OnContention.SKIP)
+		void sum(int a, int b) {
 		}
 
 	}

@@ -16,6 +16,12 @@ final class BlankParts {
 	 */
 	private static final Pattern EMPTY_BRANCH = Pattern.compile("[?:]\\s*''");
 
+	/**
+	 * A value without a separator may be a term of a sum or an optional prefix, so the
+	 * key does not show whether it is missing.
+	 */
+	private static final Pattern UNSEPARATED_VALUE = Pattern.compile("\\?[\\p{Alnum}?]|\\d\\?");
+
 	private BlankParts() {
 	}
 
@@ -24,7 +30,7 @@ final class BlankParts {
 	 * @param fixedText the {@link FixedText} of the expression
 	 */
 	static Predicate<String> of(String expression, String fixedText) {
-		return EMPTY_BRANCH.matcher(expression).find() ? (key) -> false
+		return (EMPTY_BRANCH.matcher(expression).find() || UNSEPARATED_VALUE.matcher(fixedText).find()) ? (key) -> false
 				: fits(fixedText, ".*?").and(fits(fixedText, "\\p{javaWhitespace}*+.+?").negate());
 	}
 

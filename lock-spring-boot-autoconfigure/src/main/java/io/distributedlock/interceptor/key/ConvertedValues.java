@@ -115,15 +115,14 @@ final class ConvertedValues {
 			.reduce((a, b) -> a + "." + b)
 			.orElse("#this")
 			.replace(".[", "[");
-		String remedy = KeyEvaluation.isListOfKeys(declared)
-				? KeyEvaluation.adviceForList(value + (lacksText(element) ? ".![id]" : ""))
+		String remedy = KeyEvaluation.isListOfKeys(declared) ? KeyEvaluation.adviceForList(value)
 				: type.isArray() ? "Convert it with T(java.util.Arrays).toString(%s).".formatted(value)
 						: "Use the public property that identifies it, as in %s.id.".formatted(value);
 		// A collection of the application may have a text that is not that of its
 		// elements
 		Class<?> printed = (lacksText(element) && declared.getClassLoader() == null) ? element : declared;
 		if (onlyValue && (type.isArray() || List.class.isAssignableFrom(declared))) {
-			add("", "its format takes only the first element of " + value, remedy);
+			add("", "its format takes only one element of " + value, remedy);
 		}
 		else if ((printed.isArray() || lacksText(printed))
 				&& !(CollectionUtils.lastElement(steps) instanceof TypeReference)) {

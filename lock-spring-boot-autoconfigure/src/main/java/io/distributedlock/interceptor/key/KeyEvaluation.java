@@ -103,7 +103,8 @@ final class KeyEvaluation {
 	}
 
 	static String adviceForList(String list) {
-		return "For one lock per element, write key = \"%1$s\", or \"%1$s.!['prefix:' + #this]\" to keep a prefix."
+		return ("For one lock per element, write key = \"%1$s\", or \"%1$s.!['prefix:' + #this]\" to keep the other parts. "
+				+ "If the elements are not IDs, replace #this with the property that identifies them.")
 			.formatted(list);
 	}
 

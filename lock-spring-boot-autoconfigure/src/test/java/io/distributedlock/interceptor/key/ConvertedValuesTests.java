@@ -49,7 +49,7 @@ class ConvertedValuesTests {
 			"T(java.text.MessageFormat).format('s{0}', #ids)" })
 	void listThatLosesElementsIsReportedAtStartupAndKeepsItsKey(String key) {
 		LockKeyExpression expression = parse(key);
-		assertThat(this.log.warnings()).singleElement().asString().contains("only the first element", "key = \"#ids\"");
+		assertThat(this.log.warnings()).singleElement().asString().contains("only one element", "key = \"#ids\"");
 		assertThat(keys(expression, new OpenId())).containsExactly("seat::s1");
 		assertThat(this.log.warnings()).hasSize(1);
 	}
@@ -87,6 +87,15 @@ class ConvertedValuesTests {
 	void keyThatMayBeCorrectGetsNoWarning(String key) {
 		keys(parse(key), new OpenId());
 		assertThat(this.log.warnings()).isEmpty();
+	}
+
+	@Test
+	void adviceForAListOfObjectsAssumesNoProperty() {
+		parse("T(String).format('s%s', #other.seats)");
+		assertThat(this.log.warnings()).singleElement()
+			.asString()
+			.contains("the property that identifies")
+			.doesNotContain("![id]");
 	}
 
 	@Test
