@@ -13,10 +13,26 @@ permissions:
   contents: read
 
 jobs:
-  long-tests:
-    name: Long tests
+  steps:
+    name: List the steps
     runs-on: ubuntu-latest
-    timeout-minutes: 130
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(.ci/run --list nightly | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+
+  run:
+    name: ${{ matrix.step }}
+    needs: steps
+    runs-on: ubuntu-latest
+    timeout-minutes: 70
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.steps.outputs.names) }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -27,15 +43,16 @@ jobs:
           java-version: 17
           cache: maven
       - name: Provide micromamba, which installs Redis 8, Valkey 9 and RabbitMQ
+        if: matrix.step == 'servers'
         uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run nightly
+      - run: .ci/run ${{ matrix.step }}
         # Less than the job's limit, so that there is time to keep the reports
-        timeout-minutes: 120
+        timeout-minutes: 60
       - name: Keep the test reports
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: reports-nightly-${{ github.run_attempt }}
+          name: reports-nightly-${{ matrix.step }}-${{ github.run_attempt }}
           path: |
             **/target/*-reports
             **/target/chaos
