@@ -4,7 +4,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
@@ -198,13 +197,6 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	 */
 	@Nullable Throwable reconnectFailure() {
 		return this.reconnectFailure;
-	}
-
-	/**
-	 * Return threads that read no replies.
-	 */
-	Executor executor() {
-		return this.resources.eventExecutorGroup();
 	}
 
 	/**

@@ -5,12 +5,14 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.redis.LockCommand.Action;
@@ -408,10 +410,13 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 				? new ReplicationGuard(factory::connectSeparately, this.replicas, limits) : null;
 		String channel = this.channels + instance;
 		HintSubscription hints = new HintSubscription("Redis", factory::connectPubSub, channel, listener);
+		// Not a pool of Lettuce, whose threads would inherit the first caller's class
+		// loader
+		Executor firstSender = CompletionThreads.create();
 		CommandBatcher batcher = new CommandBatcher(() -> connection.connected().commands(), (failure) -> {
 			factory.suspectFailover();
 			return connection.failed(failure);
-		}, factory.executor(), true, this.scripts, this.movingSlot, limits, System::nanoTime);
+		}, firstSender, true, this.scripts, this.movingSlot, limits, System::nanoTime);
 		ServerChecks checks = new ServerChecks(() -> connection.connected().commands(), this.keys, limits);
 		hints.requirePublishing(() -> checks.publish(channel));
 		hints.retryFailedAttempts();

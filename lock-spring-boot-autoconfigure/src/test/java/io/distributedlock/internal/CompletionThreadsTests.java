@@ -104,7 +104,7 @@ class CompletionThreadsTests {
 					racing.execute(done::release);
 					done.acquireUninterruptibly();
 				}
-			}, (caller) -> DaemonThreads.create("caller", caller).start())).limit(2).toList();
+			}, (caller) -> DaemonThreads.ofLibrary("caller").newThread(caller).start())).limit(2).toList();
 			assertThat(Futures.allOf(callers.stream())).succeedsWithin(PATIENCE);
 		}
 	}
@@ -158,7 +158,7 @@ class CompletionThreadsTests {
 	}
 
 	private static List<ThreadOccupation> occupy(Runnable task) {
-		Thread thread = DaemonThreads.create("occupied", task);
+		Thread thread = DaemonThreads.ofLibrary("occupied").newThread(task);
 		ThreadOccupation occupation = new ThreadOccupation(thread);
 		occupation.begin(0);
 		thread.start();
@@ -166,7 +166,8 @@ class CompletionThreadsTests {
 	}
 
 	private Executor pool(int parallelism, int maxThreads, Duration keepAlive) {
-		return new CompletionThreads(new Settings(parallelism, maxThreads, keepAlive, null), this.checks::add);
+		return new CompletionThreads(new Settings(parallelism, maxThreads, keepAlive, DaemonThreads.ofLibrary("test")),
+				this.checks::add);
 	}
 
 	private void block(Executor executor, int tasks) {

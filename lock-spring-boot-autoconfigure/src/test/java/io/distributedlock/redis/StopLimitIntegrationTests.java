@@ -68,7 +68,7 @@ class StopLimitIntegrationTests {
 			}
 			List<CompletableFuture<Void>> stops = stores.stream()
 				.map((store) -> CompletableFuture.runAsync(store::stop,
-						(task) -> DaemonThreads.create("stop", task).start()))
+						(task) -> DaemonThreads.ofLibrary("stop").newThread(task).start()))
 				.toList();
 			assertThat(stops).allSatisfy((stop) -> assertThat(stop).succeedsWithin(Duration.ofSeconds(10)));
 			assertThat(log.warnings())

@@ -51,8 +51,7 @@ final class BackgroundResolvers extends AddressResolverGroup<InetSocketAddress> 
 	private final Map<String, CompletableFuture<List<InetAddress>>> lookups = new ConcurrentHashMap<>();
 
 	private final ThreadPoolExecutor threads = new ThreadPoolExecutor(MAX_THREADS, MAX_THREADS, 1, TimeUnit.SECONDS,
-			new LinkedBlockingQueue<>(MAX_WAITING_NAMES),
-			(task) -> DaemonThreads.create("distributed-lock-resolve", task));
+			new LinkedBlockingQueue<>(MAX_WAITING_NAMES), DaemonThreads.ofLibrary("distributed-lock-resolve"));
 
 	BackgroundResolvers(NameService names) {
 		this.names = names;

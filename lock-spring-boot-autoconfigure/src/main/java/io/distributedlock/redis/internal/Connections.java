@@ -84,7 +84,7 @@ public final class Connections {
 	public static void closeAll(Runnable closing, Duration quietPeriod) {
 		Duration limit = STOP_LIMIT.plus(quietPeriod);
 		FutureTask<Boolean> task = new FutureTask<>(closing, true);
-		Thread thread = DaemonThreads.create("distributed-lock-close", task);
+		Thread thread = DaemonThreads.ofLibrary("distributed-lock-close").newThread(task);
 		thread.start();
 		try {
 			task.get(limit.toNanos(), TimeUnit.NANOSECONDS);

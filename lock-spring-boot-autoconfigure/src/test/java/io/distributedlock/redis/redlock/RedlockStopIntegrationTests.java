@@ -44,7 +44,8 @@ class RedlockStopIntegrationTests {
 			Patience.await().until(quorum::isListening);
 			node.cli("PUBLISH", RedlockServers.SCRIPTS.channel("test"), "revoked owner");
 			Patience.await().until(() -> blocked.getCount() == 0);
-			assertThat(CompletableFuture.runAsync(quorum::stop, (task) -> DaemonThreads.create("stop", task).start()))
+			assertThat(CompletableFuture.runAsync(quorum::stop,
+					(task) -> DaemonThreads.ofLibrary("stop").newThread(task).start()))
 				.succeedsWithin(Duration.ofSeconds(10));
 		}
 		finally {
