@@ -187,10 +187,10 @@ public final class CallerNotes implements WaitWatcher {
 		if (batch.isEmpty()) {
 			return;
 		}
-		this.writing = true;
 		CompletionStage<?> reply = this.timeouts
 			.limit(CompletableFuture.completedFuture(Objects.requireNonNull(this.notes))
 				.thenCompose((store) -> store.write(batch, TTL)), TTL.toNanos() / 6);
+		this.writing = true;
 		reply.whenComplete((ignored, failure) -> {
 			this.writing = false;
 			if (failure != null) {

@@ -74,7 +74,7 @@ public final class NestedWaits implements WaitWatcher {
 	 */
 	public NestedWaits(LockView view, @Nullable NoteStore notes, LockTimer timer, Duration timeout, Warnings warnings) {
 		this.view = view;
-		this.detector = new DeadlockDetector(view.instance(), notes, timer::schedule, timeout, warnings);
+		this.detector = new DeadlockDetector(view.instance(), notes, timer::scheduleWithRetry, timeout, warnings);
 		this.warnings = warnings;
 	}
 

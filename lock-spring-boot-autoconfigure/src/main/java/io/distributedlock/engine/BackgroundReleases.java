@@ -6,12 +6,12 @@ import java.util.Queue;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
+import io.distributedlock.internal.Sweep;
 import io.distributedlock.store.LeaseRequest;
 
 /**
@@ -52,11 +52,12 @@ final class BackgroundReleases {
 
 	private final AtomicInteger pending = new AtomicInteger();
 
-	private final AtomicBoolean ticking = new AtomicBoolean();
+	private final Sweep sweep;
 
 	BackgroundReleases(EngineServices services) {
 		this.services = services;
 		this.clock = services.clock();
+		this.sweep = new Sweep(services.timer(), this.clock::nanoTime, this::tick);
 		this.attemptTimeout = Math.max(MIN_ATTEMPT_TIMEOUT.toNanos(), services.settings().responseTimeout().toNanos());
 	}
 
@@ -103,7 +104,7 @@ final class BackgroundReleases {
 	private void attempt(Pending release) {
 		long rest = release.keptUntil - this.clock.nanoTime();
 		CompletionStage<Boolean> attempt = this.services.timer()
-			.limit(send(release, rest).toCompletableFuture().copy(), this.attemptTimeout);
+			.limit(Futures.attempt(() -> send(release, rest)).copy(), this.attemptTimeout);
 		attempt.whenComplete((released, failure) -> {
 			if (failure != null) {
 				this.services.health().failed(Futures.unwrapAll(failure));
@@ -148,13 +149,10 @@ final class BackgroundReleases {
 	}
 
 	private void ensureTicking() {
-		if (this.ticking.compareAndSet(false, true)) {
-			this.services.timer().schedule(this::tick, TICK);
-		}
+		this.sweep.by(this.clock.nanoTime() + TICK);
 	}
 
 	private void tick() {
-		this.ticking.set(false);
 		dropOldest();
 		long now = this.clock.nanoTime();
 		int attempts = (this.services.health().failure() != null) ? MAX_ATTEMPTS_PER_TICK_IN_OUTAGE

@@ -141,7 +141,7 @@ final class StoreHealth {
 		while (current == null) {
 			Outage begun = new Outage(this.clock.nanoTime(), failure);
 			if (this.outage.compareAndSet(null, begun)) {
-				this.timer.schedule(() -> check(begun), CALM);
+				this.timer.scheduleWithRetry(() -> check(begun), CALM);
 			}
 			current = this.outage.get();
 		}
@@ -188,7 +188,7 @@ final class StoreHealth {
 		}
 		long sinceFailure = this.clock.nanoTime() - current.latestFailureAt;
 		if (sinceFailure < CALM) {
-			this.timer.schedule(() -> check(current), CALM - sinceFailure);
+			this.timer.scheduleWithRetry(() -> check(current), CALM - sinceFailure);
 			return;
 		}
 		CompletionStage<Void> reply = this.timer.limit(this.trial.get().toCompletableFuture().copy(),
@@ -199,7 +199,7 @@ final class StoreHealth {
 			}
 			else {
 				report(current);
-				this.timer.schedule(() -> check(current), CALM);
+				this.timer.scheduleWithRetry(() -> check(current), CALM);
 			}
 		});
 	}

@@ -32,11 +32,17 @@ public final class CoalescedTask {
 
 	public void request() {
 		if (!this.planned.get() && this.planned.compareAndSet(false, true)) {
-			this.executor.execute(() -> {
-				// Reset first, because a request during the run needs another one
+			try {
+				this.executor.execute(() -> {
+					// Reset first, because a request during the run needs another one
+					this.planned.set(false);
+					this.task.run();
+				});
+			}
+			catch (RuntimeException | Error ex) {
 				this.planned.set(false);
-				this.task.run();
-			});
+				throw ex;
+			}
 		}
 	}
 

@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Serves many tasks with one planned run, at the time when the first of them is due. A
- * task that is removed earlier costs no timer operation.
+ * task that is removed earlier costs no timer operation. A run that fails is repeated, as
+ * it may not have planned the next one.
  *
  * @since 0.1.0
  * @hidden
@@ -25,6 +26,16 @@ public final class Sweep {
 	private final ReentrantLock planning = new ReentrantLock();
 
 	private volatile @Nullable Plan plan;
+
+	/**
+	 * How many plans were made. Guarded by the lock, like {@link #latestRun}.
+	 */
+	private long plans;
+
+	/**
+	 * The number of the latest plan whose run has begun. Only that run is repeated.
+	 */
+	private long latestRun;
 
 	private volatile long lateness;
 
@@ -55,11 +66,14 @@ public final class Sweep {
 			}
 			long delay = Math.max(0, due - this.clock.getAsLong());
 			Plan obsolete = this.plan;
+			long number = ++this.plans;
+			LockTimer.Planned task = this.timer.scheduleWithRetry(() -> run(number), delay);
+			this.plan = (task != null) ? new Plan(number, due, task) : null;
+			// Last, because a cancelled plan that an error left in place would stop all
+			// runs
 			if (obsolete != null) {
 				obsolete.task().cancel();
 			}
-			LockTimer.Planned task = this.timer.schedule(() -> run(due), delay);
-			this.plan = (task != null) ? new Plan(due, task) : null;
 		}
 		finally {
 			this.planning.unlock();
@@ -71,18 +85,21 @@ public final class Sweep {
 		return current != null && current.due() - due <= 0;
 	}
 
-	private void run(long due) {
+	private void run(long number) {
 		// Take the lock, because a run that is due at once could start before its plan is
 		// stored
 		this.planning.lock();
 		try {
 			Plan current = this.plan;
-			if (current == null || current.due() != due) {
-				// An earlier plan has replaced this one, but too late to cancel it
+			if (current != null && current.number() == number) {
+				this.plan = null;
+				this.latestRun = number;
+				this.lateness = this.clock.getAsLong() - current.due();
+			}
+			else if (this.latestRun != number) {
+				// Another plan has replaced this one, but too late to cancel it
 				return;
 			}
-			this.plan = null;
-			this.lateness = this.clock.getAsLong() - due;
 		}
 		finally {
 			this.planning.unlock();
@@ -101,7 +118,7 @@ public final class Sweep {
 		return Math.max(this.lateness, (next != null) ? now - next.due() : 0);
 	}
 
-	private record Plan(long due, LockTimer.Planned task) {
+	private record Plan(long number, long due, LockTimer.Planned task) {
 
 	}
 

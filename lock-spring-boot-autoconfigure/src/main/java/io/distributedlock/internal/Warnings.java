@@ -143,7 +143,7 @@ public final class Warnings {
 			return true;
 		}
 		if (this.topics.isEmpty()) {
-			this.timer.schedule(this::summarize, INTERVAL.toNanos());
+			this.timer.scheduleWithRetry(this::summarize, INTERVAL.toNanos());
 		}
 		this.topics.put(shared, new Repetitions(logger));
 		return false;
@@ -170,7 +170,7 @@ public final class Warnings {
 		List<Repetitions> repeated = new ArrayList<>(this.topics.values());
 		this.topics.replaceAll((topic, repetitions) -> new Repetitions(repetitions.logger));
 		if (!this.topics.isEmpty()) {
-			this.timer.schedule(this::summarize, INTERVAL.toNanos());
+			this.timer.scheduleWithRetry(this::summarize, INTERVAL.toNanos());
 		}
 		return repeated;
 	}

@@ -55,7 +55,7 @@ final class LateEnds {
 			giveUp(end);
 			return;
 		}
-		LockTimer.SHARED.schedule(() -> end.restore().whenComplete((written, failure) -> {
+		LockTimer.SHARED.scheduleWithRetry(() -> end.restore().whenComplete((written, failure) -> {
 			if (failure == null && written) {
 				this.unwritten.remove(end);
 			}

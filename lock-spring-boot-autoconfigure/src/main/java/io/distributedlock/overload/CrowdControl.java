@@ -94,7 +94,6 @@ final class CrowdControl {
 		if (!this.crowd.review(this.threads, delay, now)) {
 			return;
 		}
-		this.later.execute(this::review);
 		freeThreads(this.threads.size(), now);
 		String key = this.crowd.takeKeyToWarnOf(now);
 		if (key != null) {
@@ -107,6 +106,8 @@ final class CrowdControl {
 						.formatted(this.threads.size(), Duration.ofNanos(delay).toMillis(), key),
 					"tolerated");
 		}
+		// Last, because the timer repeats a review that fails
+		this.later.execute(this::review);
 	}
 
 	private void freeThreads(int limit, long now) {

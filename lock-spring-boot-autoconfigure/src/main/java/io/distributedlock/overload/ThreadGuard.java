@@ -58,10 +58,9 @@ public final class ThreadGuard implements AopInfrastructureBean {
 				true, false).length > 0;
 		try {
 			ServerPool pool = ServerPool.of(context);
-			this.control = (pool != null)
-					? new CrowdControl(pool, System::nanoTime,
-							LockTimer.SHARED.after(CrowdControl.REVIEW_INTERVAL.toNanos()), this.refusals::increment)
-					: null;
+			this.control = (pool != null) ? new CrowdControl(pool, System::nanoTime,
+					(review) -> LockTimer.SHARED.scheduleWithRetry(review, CrowdControl.REVIEW_INTERVAL.toNanos()),
+					this.refusals::increment) : null;
 		}
 		catch (RuntimeException | LinkageError ex) {
 			logger.warn("The thread guard is off, as the thread pool of the web server cannot be read. "

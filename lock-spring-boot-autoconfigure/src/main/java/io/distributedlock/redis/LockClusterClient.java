@@ -10,6 +10,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
+import io.distributedlock.internal.RepeatedTask;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
@@ -67,7 +68,7 @@ final class LockClusterClient extends RedisClusterClient {
 	LockClusterClient(ClientResources resources, List<RedisURI> seeds) {
 		super(resources, seeds);
 		this.thread = resources.eventExecutorGroup().next();
-		this.polling = this.thread.scheduleWithFixedDelay(this::poll, ClusterPace.ROUND_MILLIS,
+		this.polling = this.thread.scheduleWithFixedDelay(new RepeatedTask(this::poll), ClusterPace.ROUND_MILLIS,
 				ClusterPace.ROUND_MILLIS, TimeUnit.MILLISECONDS);
 	}
 

@@ -12,6 +12,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 import io.distributedlock.internal.PrintableLog;
+import io.distributedlock.internal.RepeatedTask;
 import io.distributedlock.redis.PrimarySource.Report;
 import io.distributedlock.redis.internal.BackOff;
 import io.distributedlock.redis.internal.Connections;
@@ -84,7 +85,8 @@ final class PrimaryWatch {
 		this.client.setOptions(locks.getOptions().mutate().autoReconnect(false).build());
 		this.thread = locks.getResources().eventExecutorGroup().next();
 		this.servers = source.servers().stream().map(Server::new).toList();
-		this.polling = this.thread.scheduleWithFixedDelay(this::poll, 0, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+		this.polling = this.thread.scheduleWithFixedDelay(new RepeatedTask(this::poll), 0, INTERVAL_MILLIS,
+				TimeUnit.MILLISECONDS);
 	}
 
 	void whenChanged(Runnable action) {

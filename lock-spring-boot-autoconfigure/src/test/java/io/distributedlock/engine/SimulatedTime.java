@@ -127,6 +127,11 @@ public final class SimulatedTime {
 		}
 
 		@Override
+		public @Nullable Planned scheduleWithRetry(Runnable task, long delay) {
+			return schedule(task, delay);
+		}
+
+		@Override
 		public void stop() {
 			this.stopped = true;
 		}

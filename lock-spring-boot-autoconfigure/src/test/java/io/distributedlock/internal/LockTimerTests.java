@@ -2,16 +2,23 @@ package io.distributedlock.internal;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.RunnableScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 
+import io.distributedlock.testsupport.ScarceThreads;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
+import org.springframework.test.util.ReflectionTestUtils;
+
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.Mockito.mock;
 
 /**
  * Tests for {@link LockTimer}.
@@ -24,6 +31,24 @@ class LockTimerTests {
 	private final CompletableFuture<Boolean> work = new CompletableFuture<>();
 
 	private final AtomicBoolean ended = new AtomicBoolean();
+
+	@Test
+	void plannedTasksRunAlthoughTheThreadDiesAndCannotBeReplacedAtOnce() {
+		ScarceThreads threads = new ScarceThreads();
+		LockTimer dying = new LockTimer(threads);
+		RunnableScheduledFuture<?> fatal = mock();
+		willAnswer((call) -> {
+			dying.schedule(() -> this.work.complete(true), 0);
+			threads.refuseNext(2);
+			throw new InternalError("outside of a task");
+		}).given(fatal).run();
+		ScheduledThreadPoolExecutor executor = (ScheduledThreadPoolExecutor) ReflectionTestUtils.getField(dying,
+				"executor");
+		executor.prestartCoreThread();
+		executor.getQueue().add(fatal);
+		assertThat(this.work).succeedsWithin(10, TimeUnit.SECONDS);
+		dying.stop();
+	}
 
 	@Test
 	void stopWaitsForTheRunningTask() throws InterruptedException {

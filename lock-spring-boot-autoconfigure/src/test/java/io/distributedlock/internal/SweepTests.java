@@ -18,8 +18,20 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.ArgumentMatchers.anyLong;
+import static org.mockito.BDDMockito.then;
+import static org.mockito.BDDMockito.willThrow;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.spy;
+import static org.mockito.Mockito.timeout;
 
 @Timeout(30)
 class SweepTests {
@@ -110,17 +122,64 @@ class SweepTests {
 	}
 
 	@Test
-	@Tag("full")
-	void failedRunDoesNotStopTheSweep() {
+	@ExtendWith(OutputCaptureExtension.class)
+	void failedRunIsRepeatedAfterAPauseAndLoggedOnce(CapturedOutput output) {
+		Runnable action = mock();
+		willThrow(new InternalError("first run"), new IllegalStateException("second run")).willDoNothing()
+			.given(action)
+			.run();
+		long start = System.nanoTime();
+		new Sweep(this.timer, System::nanoTime, action).by(start);
+		then(action).should(timeout(10_000).times(3)).run();
+		assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(Duration.ofMillis(500));
+		assertThat(output).contains("first run").doesNotContain("second run");
+		awaitRunsThatAreDue();
+		assertThat(this.timer).extracting("executor.queue", InstanceOfAssertFactories.COLLECTION).isEmpty();
+	}
+
+	@Test
+	void runIsRepeatedEvenIfItsErrorCannotBeLogged() {
 		AtomicInteger count = new AtomicInteger();
-		Sweep failing = new Sweep(this.timer, System::nanoTime, () -> {
-			count.incrementAndGet();
-			throw new IllegalStateException("run");
-		});
-		failing.by(System.nanoTime());
-		Awaitility.await().until(() -> count.get() == 1);
-		failing.by(System.nanoTime());
+		new Sweep(this.timer, System::nanoTime, () -> {
+			if (count.incrementAndGet() == 1) {
+				throw new InternalError() {
+
+					@Override
+					public String getMessage() {
+						throw new InternalError("no memory for the log");
+					}
+
+				};
+			}
+		}).by(System.nanoTime());
 		Awaitility.await().until(() -> count.get() == 2);
+	}
+
+	@Test
+	void onlyTheLatestOfSeveralFailedRunsIsRepeated() {
+		Sweep failing = new Sweep(this.timer, System::nanoTime, () -> {
+			throw new InternalError("each run");
+		});
+		for (int i = 0; i < 3; i++) {
+			failing.by(System.nanoTime());
+			awaitRunsThatAreDue();
+		}
+		Awaitility.await()
+			.untilAsserted(
+					() -> assertThat(this.timer).extracting("executor.queue", InstanceOfAssertFactories.COLLECTION)
+						.hasSize(1));
+	}
+
+	@Test
+	void planStaysIfAnEarlierOneCannotBeMade() {
+		SimulatedTime time = new SimulatedTime();
+		LockTimer failing = spy(time.timer());
+		Sweep simulated = new Sweep(failing, time::nanoTime, this.runs::release);
+		simulated.by(2);
+		willThrow(new InternalError()).given(failing).schedule(any(), anyLong());
+		assertThatExceptionOfType(InternalError.class).isThrownBy(() -> simulated.by(1));
+		time.pass(Duration.ofSeconds(1));
+		assertThat(this.runs.availablePermits()).isOne();
 	}
 
 }

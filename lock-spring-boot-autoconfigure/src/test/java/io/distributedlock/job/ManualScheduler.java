@@ -53,6 +53,8 @@ final class ManualScheduler extends ConcurrentTaskScheduler {
 
 	@Override
 	public ScheduledFuture<?> schedule(Runnable task, Instant start) {
+		// Like a real scheduler, which needs the delay. A test may let the clock fail
+		getClock().instant();
 		return schedule(task, (context) -> (context.lastCompletion() != null) ? null : start);
 	}
 

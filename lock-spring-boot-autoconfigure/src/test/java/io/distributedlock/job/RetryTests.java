@@ -16,6 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
@@ -30,6 +31,7 @@ import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.testsupport.CallStack;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -96,6 +98,11 @@ class RetryTests {
 	 */
 	private final AtomicLong ahead = new AtomicLong();
 
+	/**
+	 * The method of {@link OutageRetry} in which the next reading of a clock fails.
+	 */
+	private final AtomicReference<String> failingStep = new AtomicReference<>();
+
 	private volatile Instant now = SIX.minusSeconds(60);
 
 	private final List<String> reads = new CopyOnWriteArrayList<>();
@@ -154,6 +161,15 @@ class RetryTests {
 		this.down = false;
 		awaitRetry(scheduler, "loop").fire();
 		assertThat(this.runs).containsExactly("a", "b", "c");
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "check", "repeat" })
+	void jobIsStillRepeatedAfterAnError(String step, CapturedOutput output) {
+		this.failingStep.set(step);
+		awaitRetry(failAtSix("daily"), "daily").fire();
+		assertThat(this.runs).containsExactly("daily");
+		patiently().untilAsserted(() -> assertThat(output).contains("planned in " + step));
 	}
 
 	@Test
@@ -582,10 +598,10 @@ class RetryTests {
 	}
 
 	private ManualScheduler start(String... properties) {
-		ManualScheduler scheduler = new ManualScheduler(() -> this.now);
+		ManualScheduler scheduler = new ManualScheduler(() -> unlessFailing(this.now));
 		this.instances.add(JobApplication.start((beans) -> {
 			beans.registerBean(LockStore.class, () -> failing(LockStore.class, this.memory));
-			JobApplication.setClock(beans, () -> System.nanoTime() + this.ahead.get());
+			JobApplication.setClock(beans, () -> unlessFailing(System.nanoTime() + this.ahead.get()));
 			beans.registerBean(ManualScheduler.class, () -> scheduler);
 			beans.registerBean("taskExecutor", SyncTaskExecutor.class);
 			beans.registerBean(LockFailureListener.class, () -> (failure) -> this.failures.incrementAndGet());
@@ -598,6 +614,14 @@ class RetryTests {
 			}));
 		}, properties));
 		return scheduler;
+	}
+
+	private <T> T unlessFailing(T time) {
+		String step = this.failingStep.get();
+		if (step != null && CallStack.has(OutageRetry.class, step) && this.failingStep.compareAndSet(step, null)) {
+			throw new InternalError("planned in " + step);
+		}
+		return time;
 	}
 
 	private <T> T failing(Class<T> type, T target) {

@@ -1,5 +1,6 @@
 package io.distributedlock.redis;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
@@ -11,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.testsupport.ScarceThreads;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisConnectionException;
 import org.awaitility.Awaitility;
@@ -19,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
  * Tests for connections that replace one another.
@@ -37,6 +40,40 @@ class LockConnectionTests {
 			this.left.add(replaced);
 		}
 	}, () -> this.reconnectFailure, true);
+
+	@Test
+	void nextAttemptFollowsOneWhoseThreadCannotStart() {
+		ScarceThreads.refuseNextOf(this.connection);
+		this.servers.addAll(List.of("", "new"));
+		Awaitility.await().ignoreExceptions().until(() -> this.connection.connected().equals("new"));
+	}
+
+	@Test
+	void replacementWhoseThreadCannotStartIsMadeByTheNextAttempt() {
+		this.connection.whenReplaced(() -> this.left.add("closed"), () -> this.left.add("replaced"));
+		this.servers.addAll(List.of("old", "new"));
+		this.connection.firstAttempt().toCompletableFuture().join();
+		ScarceThreads.refuseNextOf(this.connection);
+		this.connection.replace(new IllegalStateException("failover"));
+		Awaitility.await().ignoreExceptions().until(() -> this.connection.connected().equals("new"));
+		Awaitility.await().untilAsserted(() -> assertThat(this.left).containsExactly("old", "closed", "replaced"));
+	}
+
+	@Test
+	void failureNamesAMissingClass() {
+		Error missing = new NoClassDefFoundError("io/netty/Missing");
+		missing.initCause(new ClassNotFoundException("io.netty.Missing"));
+		LockConnection<String> broken = new LockConnection<>(() -> {
+			throw missing;
+		}, this.left::add, () -> null, false);
+		String[] parts = { "ClassNotFoundException: io.netty.Missing", "versions of Lettuce and Netty" };
+		assertThat(broken.firstAttempt()).failsWithin(Duration.ofSeconds(10))
+			.withThrowableThat()
+			.withMessageContainingAll(parts);
+		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(broken::connected)
+			.withMessageContainingAll(parts);
+		this.servers.add("unused");
+	}
 
 	@Test
 	void connectionReplacedBeforeItIsReadyIsClosedAfterwards() {

@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 import io.lettuce.core.RedisClient;
@@ -11,8 +12,30 @@ import org.junit.jupiter.api.Test;
 import org.springframework.test.util.ReflectionTestUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.BDDMockito.given;
+import static org.mockito.BDDMockito.then;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.timeout;
 
 class PrimaryWatchTests {
+
+	@Test
+	void pollingGoesOnAfterAnError() {
+		RedisClient locks = RedisClient.create();
+		PrimarySource source = mock();
+		given(source.choose(any(), any())).willThrow(new InternalError()).willReturn(null);
+		PrimaryWatch watch = new PrimaryWatch(source, locks);
+		try {
+			Executor thread = (Executor) ReflectionTestUtils.getField(watch, "thread");
+			thread.execute(() -> ReflectionTestUtils.setField(watch, "settled", true));
+			then(source).should(timeout(10_000).atLeast(2)).choose(any(), any());
+		}
+		finally {
+			watch.close();
+			locks.shutdown(0, 5, TimeUnit.SECONDS);
+		}
+	}
 
 	@Test
 	void closingShutsDownTheResourcesForPollingButNotTheirSharedThreads() {

@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import io.distributedlock.internal.PrintableLog;
 
 /**
- * Warns that waiters have to poll, because a {@link HintSubscription} is refused.
+ * Warns that waiters have to poll, because a {@link HintSubscription} fails.
  */
 final class PollingWarnings {
 
@@ -21,6 +21,8 @@ final class PollingWarnings {
 
 	private final AtomicBoolean permissionReported = new AtomicBoolean();
 
+	private final AtomicBoolean errorReported = new AtomicBoolean();
+
 	private final AtomicInteger failuresInARow = new AtomicInteger();
 
 	PollingWarnings(String server, String channel) {
@@ -30,6 +32,14 @@ final class PollingWarnings {
 
 	void subscribed() {
 		this.failuresInARow.set(0);
+		this.errorReported.set(false);
+	}
+
+	void error(Error cause) {
+		if (this.errorReported.compareAndSet(false, true)) {
+			logger.warn("Could not subscribe to '%s' on %s. Waiters poll until a later attempt succeeds"
+				.formatted(this.channel, this.server), cause);
+		}
 	}
 
 	/**

@@ -178,7 +178,10 @@ public final class RedisErrors {
 	}
 
 	private static String whyNotConnected(Throwable failure) {
-		String message = Futures.message(failure);
+		if (failure instanceof LinkageError || failure instanceof ClassNotFoundException) {
+			return failure + ". Check that the versions of Lettuce and Netty match";
+		}
+		String message = (failure instanceof Error) ? failure.toString() : Futures.message(failure);
 		return message.contains(CLOSED_IN_HANDSHAKE) ? message + " during the handshake. The server is silent, "
 				+ "or is a proxy that disconnects on HELLO or CLIENT, as twemproxy does" : message;
 	}

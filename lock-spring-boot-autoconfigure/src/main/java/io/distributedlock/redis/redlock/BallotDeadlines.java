@@ -49,7 +49,7 @@ final class BallotDeadlines {
 		if (this.sweep.lateBy(System.nanoTime()) >= STALL) {
 			// Put the check off. The timer was late, so the threads that read the replies
 			// may be late, too
-			this.timer.schedule(this::checkBallots, STALL / 2);
+			this.timer.scheduleWithRetry(this::checkBallots, STALL / 2);
 		}
 		else {
 			checkBallots();

@@ -203,20 +203,23 @@ final class Node {
 		}
 		CompletionStage<StatefulRedisConnection<byte[], byte[]>> attempt = this.client
 			.connectAsync(ByteArrayCodec.INSTANCE, uri());
-		attempt.whenComplete((connected, failure) -> {
-			if (failure != null) {
-				connectFailed(failure);
-			}
-			else {
-				checkServer(connected);
-			}
-		});
+		attempt.thenCompose(
+				(connected) -> Futures.attempt(() -> checkServer(connected)).whenComplete((ignored, failure) -> {
+					if (failure != null) {
+						Connections.close(connected);
+					}
+				}))
+			.whenComplete((ignored, failure) -> {
+				if (failure != null) {
+					connectFailed(failure);
+				}
+			});
 	}
 
 	/**
 	 * Check the server behind a new connection before it may vote.
 	 */
-	private void checkServer(StatefulRedisConnection<byte[], byte[]> connected) {
+	private CompletionStage<Void> checkServer(StatefulRedisConnection<byte[], byte[]> connected) {
 		// All requests are sent at once: the node may be far away
 		CompletionStage<Void> loaded = this.quorum.scripts().load(connected.async());
 		CompletionStage<Void> independent = refuseCluster(connected);
@@ -227,13 +230,7 @@ final class Node {
 		CompletionStage<Description> checked = LockTimer.SHARED.limit(
 				loaded.thenCompose((ignored) -> independent).thenCompose((ignored) -> described).toCompletableFuture(),
 				this.quorum.times().handshake(this.nodeSettings).toNanos());
-		checked.thenAccept((server) -> admit(connected, server.info(), server.ioThread()))
-			.whenComplete((ignored, failure) -> {
-				if (failure != null) {
-					Connections.close(connected);
-					connectFailed(failure);
-				}
-			});
+		return checked.thenAccept((server) -> admit(connected, server.info(), server.ioThread()));
 	}
 
 	/**
@@ -371,7 +368,7 @@ final class Node {
 			this.quorum.nodeLost(this);
 			logger.debug("Lost the connection to Redlock node %s".formatted(address()));
 			this.problem = null;
-			this.quorum.timer().schedule(this::connect, this.backOff.pause());
+			this.quorum.timer().scheduleWithRetry(this::connect, this.backOff.pause());
 		}
 	}
 
@@ -382,7 +379,7 @@ final class Node {
 			return;
 		}
 		logger.debug("Could not connect to Redlock node %s, trying again".formatted(address()), cause);
-		this.quorum.timer().schedule(this::connect, this.backOff.pause());
+		this.quorum.timer().scheduleWithRetry(this::connect, this.backOff.pause());
 		this.firstAttempt.completeExceptionally(RedisErrors.notConnected(cause));
 	}
 
@@ -398,8 +395,10 @@ final class Node {
 	}
 
 	private void sendHeartbeat(NodeConnection current, long askedAt) {
+		CompletionStage<Void> read = readClock(current);
+		// Only now, because a request that was never sent would block all further ones
 		this.heartbeatAskedAt = askedAt;
-		readClock(current).whenComplete((ignored, failure) -> {
+		read.whenComplete((ignored, failure) -> {
 			// An error reply also shows that the node is alive
 			boolean replied = failure == null || Futures.unwrap(failure) instanceof RedisCommandExecutionException;
 			if (replied && current.equals(this.connection)) {

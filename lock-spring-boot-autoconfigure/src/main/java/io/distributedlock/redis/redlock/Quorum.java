@@ -163,7 +163,7 @@ final class Quorum {
 	 */
 	CompletionStage<Void> start() {
 		this.nodes.forEach(Node::connect);
-		this.timer.schedule(this::heartbeat, HEARTBEAT);
+		this.timer.scheduleWithRetry(this::heartbeat, HEARTBEAT);
 		List<CompletableFuture<Void>> attempts = this.nodes.stream()
 			.map((node) -> node.firstAttempt().toCompletableFuture())
 			.toList();
@@ -197,7 +197,7 @@ final class Quorum {
 		if (this.listening) {
 			subscribe();
 		}
-		this.timer.schedule(this::heartbeat, HEARTBEAT);
+		this.timer.scheduleWithRetry(this::heartbeat, HEARTBEAT);
 	}
 
 	/**

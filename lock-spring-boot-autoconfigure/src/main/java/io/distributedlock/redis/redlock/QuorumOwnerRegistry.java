@@ -9,8 +9,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 
+import io.distributedlock.internal.Sweep;
 import io.distributedlock.store.FormerKeyOwnerIds;
 import io.distributedlock.store.LeaseRequest;
 import org.jspecify.annotations.Nullable;
@@ -44,13 +44,14 @@ final class QuorumOwnerRegistry {
 
 	private final Set<QuorumOwner> waiting = ConcurrentHashMap.newKeySet();
 
-	private final AtomicBoolean planned = new AtomicBoolean();
+	private final Sweep sweep;
 
 	private volatile int purgeSize = MIN_PURGE_SIZE;
 
 	QuorumOwnerRegistry(Quorum quorum, String instance) {
 		this.quorum = quorum;
 		this.instance = instance;
+		this.sweep = new Sweep(quorum.timer(), System::nanoTime, this::watch);
 	}
 
 	/**
@@ -175,13 +176,12 @@ final class QuorumOwnerRegistry {
 	}
 
 	private void planWatch() {
-		if (!this.waiting.isEmpty() && this.planned.compareAndSet(false, true)) {
-			this.quorum.timer().schedule(this::watch, INTERVAL);
+		if (!this.waiting.isEmpty()) {
+			this.sweep.by(System.nanoTime() + INTERVAL);
 		}
 	}
 
 	private void watch() {
-		this.planned.set(false);
 		planWatch();
 		Map<String, QuorumOwner> oneForEachLock = new HashMap<>();
 		this.waiting.forEach((owner) -> oneForEachLock.put(owner.request().key(), owner));

@@ -25,13 +25,13 @@ class QuorumOwnerRegistryTests {
 	@Test
 	void nodesAreToldOfAnOwnerThatWaits() {
 		waits(null);
-		then(this.quorum.timer()).should().schedule(any(), anyLong());
+		then(this.quorum.timer()).should().scheduleWithRetry(any(), anyLong());
 	}
 
 	@Test
 	void ownerThatHasGotTheLockMeanwhileDoesNotWait() {
 		waits(1L);
-		then(this.quorum.timer()).should(never()).schedule(any(), anyLong());
+		then(this.quorum.timer()).should(never()).scheduleWithRetry(any(), anyLong());
 	}
 
 	private void waits(@Nullable Long grantedToken) {

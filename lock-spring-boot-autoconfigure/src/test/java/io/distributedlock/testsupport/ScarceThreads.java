@@ -1,0 +1,46 @@
+package io.distributedlock.testsupport;
+
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.atomic.AtomicInteger;
+
+import io.distributedlock.internal.DaemonThreads;
+
+import org.springframework.test.util.ReflectionTestUtils;
+
+/**
+ * Creates threads that cannot be started while a test says so.
+ */
+public final class ScarceThreads implements ThreadFactory {
+
+	private final AtomicInteger refusals = new AtomicInteger();
+
+	/**
+	 * Let the next thread of an owner fail to start.
+	 * @param owner has its factory in the field {@code threads}
+	 */
+	public static void refuseNextOf(Object owner) {
+		ScarceThreads threads = new ScarceThreads();
+		threads.refuseNext(1);
+		ReflectionTestUtils.setField(owner, "threads", threads);
+	}
+
+	public void refuseNext(int count) {
+		this.refusals.set(count);
+	}
+
+	@Override
+	public Thread newThread(Runnable task) {
+		if (this.refusals.getAndDecrement() <= 0) {
+			return DaemonThreads.ofLibrary("scarce").newThread(task);
+		}
+		return new Thread() {
+
+			@Override
+			public void start() {
+				throw new InternalError("unable to create native thread");
+			}
+
+		};
+	}
+
+}
