@@ -335,9 +335,10 @@ public interface LockOperations {
 	 * @since 0.1.0
 	 */
 	default void executeWithoutResult(LockSpec spec, Consumer<LockLease> action) {
-		this.<@Nullable Void, RuntimeException>execute(spec, (lease) -> {
+		execute(spec, (lease) -> {
 			action.accept(lease);
-			return null;
+			// Not null, which NullAway rejects before JDK 22
+			return true;
 		});
 	}
 
