@@ -3,6 +3,7 @@ package consumer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -25,7 +26,7 @@ public class Consumer {
 
 	private static final String KEY = "lock:{order::42}";
 
-	public static void main(String[] args) throws IOException {
+	public static void main(String[] args) throws Exception {
 		int port = freePort();
 		RedisServer server = RedisServer.newRedisServer().bind("127.0.0.1").port(port).setting("save \"\"").build();
 		server.start();
@@ -33,15 +34,26 @@ public class Consumer {
 		System.setProperty("spring.data.redis.port", Integer.toString(port));
 		// A cold JVM on a busy machine may need longer than the default
 		System.setProperty("distributed-lock.release-timeout", "30s");
+		try {
+			if (List.of(args).contains("--spring.profiles.active=packaged")) {
+				FirstUse.check(args);
+			}
+			else {
+				lockOnce(args);
+			}
+		}
+		finally {
+			server.stop();
+		}
+	}
+
+	private static void lockOnce(String[] args) {
 		try (ConfigurableApplicationContext context = SpringApplication.run(Consumer.class, args)) {
 			StringRedisTemplate redis = context.getBean(StringRedisTemplate.class);
 			context.getBean(Orders.class).pay("42", () -> Assert.state(redis.hasKey(KEY), "The lock is not held"));
 			Assert.state(!redis.hasKey(KEY), "The lock is not released");
 			System.out.printf("Locked on Spring Boot %s beside a %s%n", bootVersions(),
 					redis.getRequiredConnectionFactory().getClass().getSimpleName());
-		}
-		finally {
-			server.stop();
 		}
 	}
 

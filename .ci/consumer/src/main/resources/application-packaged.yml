@@ -1,0 +1,11 @@
+distributed-lock:
+  # A cold JVM on a busy machine may need longer than the defaults
+  response-timeout: 10s
+  wait-time: 30s
+  fence.initialize-schema: always
+management:
+  endpoint.locks.access: unrestricted
+  endpoints.jmx.exposure.include: locks
+spring.jmx:
+  enabled: true
+  unique-names: true
