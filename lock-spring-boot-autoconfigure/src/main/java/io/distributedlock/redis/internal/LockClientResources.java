@@ -6,6 +6,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.internal.DaemonThreads;
 import io.lettuce.core.event.connection.ConnectionActivatedEvent;
 import io.lettuce.core.metrics.CommandLatencyRecorder;
 import io.lettuce.core.resource.ClientResources;
@@ -61,7 +62,7 @@ public final class LockClientResources {
 		ClientResources resources = application.map(LockClientResources::sharing)
 			.orElseGet(() -> unobserved().reconnectDelay(limited(Delay.exponential())))
 			.eventBus(events)
-			.nettyCustomizer(new Handlers(customizer, limits, cluster, warm))
+			.nettyCustomizer(new Handlers(customizer, limits, cluster, warm, DaemonThreads.loaderRepair()))
 			.build();
 		LettuceThreads.add(resources.eventExecutorGroup());
 		return resources;
@@ -113,9 +114,10 @@ public final class LockClientResources {
 	 * @param cluster whether to let commands share a packet, too
 	 * @param warm whether a connection has been made. The first one is slow, as it loads
 	 * classes
+	 * @param loaderRepair gives the current thread a usable class loader
 	 */
-	private record Handlers(NettyCustomizer application, TimeLimits limits, boolean cluster,
-			AtomicBoolean warm) implements NettyCustomizer {
+	private record Handlers(NettyCustomizer application, TimeLimits limits, boolean cluster, AtomicBoolean warm,
+			Runnable loaderRepair) implements NettyCustomizer {
 
 		@Override
 		public void afterBootstrapInitialized(Bootstrap bootstrap) {
@@ -135,6 +137,9 @@ public final class LockClientResources {
 			LettuceThreads.add(Objects.requireNonNullElse(channel.eventLoop().parent(), channel.eventLoop()));
 			if (this.cluster) {
 				channel.pipeline().addFirst(new FlushConsolidationHandler(COMMANDS_PER_PACKET, true));
+				// The first caller that needs a node connects to it, and may have started
+				// this thread
+				this.loaderRepair.run();
 			}
 			long limit = (this.warm.get() ? this.limits.silence() : this.limits.firstReply()).toMillis();
 			int configured = channel.config().getConnectTimeoutMillis();

@@ -85,6 +85,25 @@ class LockClientResourcesTests {
 		}
 	}
 
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void threadOfAClusterKeepsItsClassLoaderOnlyIfThatSeesTheLibrary(boolean sees) {
+		ClassLoader application = Thread.currentThread().getContextClassLoader();
+		ClassLoader inherited = new ClassLoader(sees ? application : ClassLoader.getPlatformClassLoader()) {
+		};
+		ClientResources locks = LockClientResources.create(Optional.empty(), TimeLimits.DEFAULT, true);
+		try {
+			assertThat(this.loop.submit(() -> {
+				Thread.currentThread().setContextClassLoader(inherited);
+				locks.nettyCustomizer().afterChannelInitialized(this.channel);
+				return Thread.currentThread().getContextClassLoader();
+			})).succeedsWithin(30, TimeUnit.SECONDS).isSameAs(sees ? inherited : application);
+		}
+		finally {
+			locks.shutdown(0, 0, TimeUnit.SECONDS);
+		}
+	}
+
 	private static Object resolver(ClientResources resources, AddressResolverGroup<?> configured) {
 		Bootstrap bootstrap = new Bootstrap().resolver(configured);
 		resources.nettyCustomizer().afterBootstrapInitialized(bootstrap);
