@@ -140,7 +140,7 @@ public abstract class AbstractJobsContract {
 		CompletableFuture<Instant> second = requestStart(this.b);
 		executeRequest(this.a);
 		executeRequest(this.b);
-		assertThat(first).succeedsWithin(Duration.ofMinutes(1)).isEqualTo(StartedRunsTests.lastLeapDay());
+		assertThat(first).succeedsWithin(Duration.ofMinutes(1)).isEqualTo(LeapDay.last());
 		assertThat(second).failsWithin(Duration.ofMinutes(1))
 			.withThrowableThat()
 			.withCauseInstanceOf(LockNotAcquiredException.class);
@@ -429,7 +429,7 @@ public abstract class AbstractJobsContract {
 			this.body.run();
 		}
 
-		@Scheduled(cron = StartedRunsTests.LEAP_DAY, zone = "UTC")
+		@Scheduled(cron = LeapDay.CRON, zone = "UTC")
 		@ScheduledLock(name = "started")
 		void started() {
 			this.body.run();

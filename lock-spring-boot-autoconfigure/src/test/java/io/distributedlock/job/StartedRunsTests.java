@@ -2,15 +2,12 @@ package io.distributedlock.job;
 
 import java.time.Duration;
 import java.time.Instant;
-import java.time.Year;
-import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.Stream;
 
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.job.SimulatedDeployment.PlannedFailure;
@@ -41,11 +38,6 @@ import static org.awaitility.Awaitility.await;
 @Timeout(120)
 class StartedRunsTests {
 
-	/**
-	 * A schedule that does not fire during a test.
-	 */
-	static final String LEAP_DAY = "0 0 0 29 2 *";
-
 	private static final Duration PATIENCE = Duration.ofMinutes(1);
 
 	private final Map<String, Run> runs = new ConcurrentHashMap<>();
@@ -59,24 +51,15 @@ class StartedRunsTests {
 	@AutoClose
 	private GenericApplicationContext context;
 
-	static Instant lastLeapDay() {
-		return Stream.iterate(Year.now(ZoneOffset.UTC), (year) -> year.minusYears(1))
-			.filter(Year::isLeap)
-			.map((year) -> year.atMonth(2).atDay(29).atStartOfDay().toInstant(ZoneOffset.UTC))
-			.filter(Instant.now()::isAfter)
-			.findFirst()
-			.orElseThrow();
-	}
-
 	@ParameterizedTest
 	@ValueSource(booleans = { false, true })
 	void everyKindOfJobRunsOnItsOwnSchedulerWithItsDueTime(boolean threadForEachTask) {
 		JobOperations jobs = start(threadForEachTask);
 		this.gate.complete(null);
 		for (String name : List.of("plain", "async", "mono", "qualified", "failing")) {
-			assertThat(jobs.start(name)).succeedsWithin(PATIENCE).isEqualTo(lastLeapDay());
+			assertThat(jobs.start(name)).succeedsWithin(PATIENCE).isEqualTo(LeapDay.last());
 			awaitOutcome(name, name.equals("failing") ? "failed" : "succeeded");
-			assertThat(this.runs.get(name).dueTime()).as(name).isEqualTo(lastLeapDay());
+			assertThat(this.runs.get(name).dueTime()).as(name).isEqualTo(LeapDay.last());
 		}
 		assertThat(this.runs.get("plain").thread()).startsWith("jobs-");
 		assertThat(this.runs.get("qualified").thread()).startsWith("other-");
@@ -108,7 +91,7 @@ class StartedRunsTests {
 	void retryableRepeatsAStartedRun() {
 		assertThat(start(false).start("retryable")).succeedsWithin(PATIENCE);
 		awaitOutcome("retryable", "succeeded");
-		assertThat(this.runs.get("retryable").dueTime()).isEqualTo(lastLeapDay());
+		assertThat(this.runs.get("retryable").dueTime()).isEqualTo(LeapDay.last());
 	}
 
 	private void awaitOutcome(String name, String outcome) {
@@ -161,7 +144,7 @@ class StartedRunsTests {
 			this.gate = gate;
 		}
 
-		@Scheduled(cron = LEAP_DAY, zone = "UTC")
+		@Scheduled(cron = LeapDay.CRON, zone = "UTC")
 		@ScheduledLock(name = "plain")
 		void plain() {
 			note("plain");
@@ -169,26 +152,26 @@ class StartedRunsTests {
 		}
 
 		@Async("other")
-		@Scheduled(cron = LEAP_DAY, zone = "UTC")
+		@Scheduled(cron = LeapDay.CRON, zone = "UTC")
 		@ScheduledLock(name = "async")
 		void async() {
 			note("async");
 		}
 
-		@Scheduled(cron = LEAP_DAY, zone = "UTC")
+		@Scheduled(cron = LeapDay.CRON, zone = "UTC")
 		@ScheduledLock(name = "mono")
 		Mono<Run> mono() {
 			return Mono.deferContextual((context) -> Mono
 				.justOrEmpty(this.runs.put("mono", new Run(context.get(DueTime.CONTEXT_KEY), ""))));
 		}
 
-		@Scheduled(cron = LEAP_DAY, zone = "UTC", scheduler = "other")
+		@Scheduled(cron = LeapDay.CRON, zone = "UTC", scheduler = "other")
 		@ScheduledLock(name = "qualified")
 		void qualified() {
 			note("qualified");
 		}
 
-		@Scheduled(cron = LEAP_DAY, zone = "UTC")
+		@Scheduled(cron = LeapDay.CRON, zone = "UTC")
 		@ScheduledLock(name = "failing")
 		void failing() {
 			note("failing");
@@ -196,7 +179,7 @@ class StartedRunsTests {
 		}
 
 		@Retryable(delay = 1)
-		@Scheduled(cron = LEAP_DAY, zone = "UTC")
+		@Scheduled(cron = LeapDay.CRON, zone = "UTC")
 		@ScheduledLock(name = "retryable", minHold = "1m")
 		void retryable() {
 			if (this.gate.complete(null)) {

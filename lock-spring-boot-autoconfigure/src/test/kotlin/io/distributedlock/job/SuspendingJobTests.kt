@@ -106,7 +106,7 @@ class SuspendingJobTests {
 			it.registerBean("work", StartedWork::class.java, Supplier { StartedWork() })
 		}, "distributed-lock.store=memory").use { context ->
 			val due = context.getBean(JobOperations::class.java).start("job").join()
-			assertThat(due).isEqualTo(StartedRunsTests.lastLeapDay())
+			assertThat(due).isEqualTo(LeapDay.last())
 			assertThat(runBlocking { context.getBean(StartedWork::class.java).dueTime.await() }).isEqualTo(due)
 		}
 	}
@@ -122,7 +122,7 @@ class SuspendingJobTests {
 
 		open val dueTime = CompletableDeferred<Instant>()
 
-		@Scheduled(cron = StartedRunsTests.LEAP_DAY, zone = "UTC")
+		@Scheduled(cron = LeapDay.CRON, zone = "UTC")
 		@ScheduledLock(name = "job")
 		open suspend fun run() {
 			delay(1)
