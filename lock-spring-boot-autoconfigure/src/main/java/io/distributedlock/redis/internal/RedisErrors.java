@@ -216,6 +216,9 @@ public final class RedisErrors {
 		if (TOO_OLD.matcher(message).find()) {
 			return "Locks need Redis 5.0 or later, without 'lua-replicate-commands no'.";
 		}
+		if (message.contains("NOPERM") && message.contains("'hello'")) {
+			return "Redis 6.0 checks a login against the user 'default'. Grant that user '+hello'; it can stay off.";
+		}
 		if (MISSING_IN_SCRIPT.matcher(message).find()) {
 			return "Scripts must be able to use all lock commands, including 'TIME', which some services refuse.";
 		}

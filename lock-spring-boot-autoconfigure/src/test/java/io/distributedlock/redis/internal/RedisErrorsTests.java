@@ -94,6 +94,14 @@ class RedisErrorsTests {
 	}
 
 	@Test
+	void loginThatRedis60RefusesNamesThePermissionOfTheDefaultUser() {
+		RedisException refusal = new RedisCommandExecutionException(
+				"NOPERM this user has no permissions to run the 'hello' command or its subcommand");
+		assertThat(RedisErrors.translate(refusal)).hasMessageContainingAll("user 'default'", "'+hello'")
+			.hasMessageNotContaining("lock commands");
+	}
+
+	@Test
 	void errorsOfReplicasAreRecognized() {
 		RedisException readOnly = new RedisCommandExecutionException(
 				"ERR Error running script (call to f_1): @user_script:52: -READONLY You can't write");
