@@ -72,7 +72,8 @@
  * <b>The endpoint and the gauges</b> read a {@code JobHistory} for each job, which has a
  * {@code KeyHistory} for each key. That compares the record with the schedules of this
  * instance to tell whether a run is overdue. The {@code KeyIndex} lists the keys that
- * other instances have run. No run depends on these classes.
+ * other instances have run. The histories also tell a {@code JobRun} whether its job has
+ * keys, and the {@code JobStarter} which tasks it can execute.
  * <p>
  * <b>Threads.</b> This package has none for a job. The steps of a {@code JobRun} return
  * futures, which may complete on a thread of the store. Asking a scheduler about a task

@@ -40,8 +40,8 @@ import org.springframework.util.Assert;
  * <li>{@link LockSpec#withKey} puts the name of the lock before it: {@code order::42}.
  * </ol>
  * A key must be the same on every JVM, and different calls must not share it by accident.
- * So null and blank values are refused, and so are objects without a {@code toString()}
- * of their own.
+ * So null values and blank keys are refused, and so are objects without a
+ * {@code toString()} of their own. A part of a joined key may be blank.
  *
  * @since 0.1.0
  * @hidden
