@@ -29,6 +29,7 @@ import org.springframework.expression.spel.ast.SpelNodeImpl;
 import org.springframework.expression.spel.ast.VariableReference;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.util.Assert;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Computes the keys of a call from the {@code key} of one annotation:
@@ -72,7 +73,10 @@ public final class LockKeyExpression {
 
 	private final ConvertedValues converted;
 
-	private final Predicate<String> hasBlankPart;
+	/**
+	 * Built for the first duplicate, because only {@code onceFor} needs it.
+	 */
+	private final SingletonSupplier<Predicate<String>> hasBlankPart;
 
 	/**
 	 * The position of the argument if the expression is just an argument, or else null.
@@ -102,7 +106,8 @@ public final class LockKeyExpression {
 		this.collection = check.isCollection(parsed);
 		this.argument = argument(parsed, variables);
 		this.node = KeyConcatenation.replaceIn(parsed, layout);
-		this.hasBlankPart = BlankParts.of(text, new FixedText(variables.method(), layout.joinedConstants()).of(parsed));
+		this.hasBlankPart = SingletonSupplier
+			.of(() -> BlankParts.of(text, new FixedText(variables.method(), layout.joinedConstants()).of(parsed)));
 		this.converted = check.convertedValues(parsed);
 		this.converted.faultIn("").ifPresent(this::warnOnce);
 		check.doubts().forEach(this::warnOnce);
@@ -308,7 +313,7 @@ public final class LockKeyExpression {
 	 * @param key the whole key of that call
 	 */
 	public void checkDuplicate(String key) {
-		if (this.hasBlankPart.test(key)) {
+		if (this.hasBlankPart.obtain().test(key)) {
 			warnOnce("a call was refused as a duplicate, and a part of its key is blank. Different requests "
 					+ "without that value count as one, so only the first of them runs. Unless the part is optional, "
 					+ "reject a blank value before the call.");
