@@ -11,6 +11,7 @@ import io.distributedlock.redis.RedisConnectionSettings;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.scope.ScopedObject;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.NoSuchBeanDefinitionException;
 import org.springframework.beans.factory.NoUniqueBeanDefinitionException;
@@ -28,7 +29,7 @@ import org.springframework.util.StringUtils;
 /**
  * Selects the Redis for the locks: that of the named connection factory, or else of the
  * only or primary one. If that factory does not use Lettuce, as with Jedis or Redisson,
- * or there are several, the locks use {@code spring.data.redis}.
+ * or is a mock, or if there are several, the locks use {@code spring.data.redis}.
  */
 final class RedisConnectionSelector {
 
@@ -42,6 +43,10 @@ final class RedisConnectionSelector {
 			+ "such as through 'spring.data.redis.host'. On all instances, set '%3$s' to the name of a LettuceConnectionFactory "
 			+ "bean with their current Redis settings, but database %1$d.%4$s If any instances keep their locks in "
 			+ "database %2$d, stop all of those first, because a rolling deployment would let two callers in.";
+
+	private static final String SCOPED = "The connection factory '%s' has a scope such as @RefreshScope, but locks keep its first "
+			+ "settings until a restart. If its password changes, they fail at their next reconnection. To rotate a password, "
+			+ "use a factory without a scope, whose RedisCredentialsProviderFactory supplies the current one.";
 
 	private static final PrintableLog logger = PrintableLog.of(RedisConnectionSelector.class);
 
@@ -66,8 +71,8 @@ final class RedisConnectionSelector {
 		try {
 			NamedBeanHolder<?> selected = this.beanFactory.resolveNamedBean(RedisConnectionFactory.class);
 			Object factory = withoutProxy(selected.getBeanInstance());
-			return (factory instanceof LettuceConnectionFactory lettuce)
-					? new Selection(selected.getBeanName(), settings(lettuce))
+			return (factory instanceof LettuceConnectionFactory lettuce && !isMock(lettuce))
+					? new Selection(selected.getBeanName(), settings(selected.getBeanName(), lettuce))
 					: besideAnotherClient(selected.getBeanName(), factory);
 		}
 		catch (NoUniqueBeanDefinitionException ex) {
@@ -95,11 +100,21 @@ final class RedisConnectionSelector {
 	 * only if the other client uses it, too.
 	 */
 	private Selection besideAnotherClient(String name, Object factory) {
-		String reason = "the bean '%s' is a %s".formatted(name, ClassUtils.getShortName(factory.getClass()));
+		String reason = "the bean '%s' is a %s".formatted(name,
+				(factory instanceof LettuceConnectionFactory) ? "mock" : ClassUtils.getShortName(factory.getClass()));
 		if (!this.boot.isConfigured() && !isJedisOnDefaultAddress(factory)) {
 			throw noAddress(reason);
 		}
 		return configured(reason);
+	}
+
+	/**
+	 * Return whether a test has mocked the factory. A plain mock has no configuration,
+	 * and one with deep stubs has all kinds at once. A spy has that of its real factory.
+	 */
+	private static boolean isMock(LettuceConnectionFactory factory) {
+		return factory.getClientConfiguration() == null
+				|| (factory.getClusterConfiguration() != null && factory.getSentinelConfiguration() != null);
 	}
 
 	private static boolean isJedisOnDefaultAddress(Object factory) {
@@ -126,7 +141,12 @@ final class RedisConnectionSelector {
 		return new Selection(null, settings);
 	}
 
-	private RedisConnectionSettings settings(LettuceConnectionFactory factory) {
+	private RedisConnectionSettings settings(String name, LettuceConnectionFactory factory) {
+		if (factory instanceof ScopedObject) {
+			// Instances refresh one by one, so following a new address would let two
+			// callers in
+			logger.warn(SCOPED.formatted(name));
+		}
 		RedisConfiguration masterAndReplicas = this.boot.staticMasterAndReplicas(factory);
 		if (masterAndReplicas instanceof WithDatabaseIndex locks && locks.getDatabase() != factory.getDatabase()) {
 			logger.warn(OTHER_DATABASE.formatted(locks.getDatabase(), factory.getDatabase(), PROPERTY, NEW_BEAN));
@@ -156,7 +176,12 @@ final class RedisConnectionSelector {
 		}
 		Object bean = this.beanFactory.getBean(name);
 		if (withoutProxy(bean) instanceof LettuceConnectionFactory lettuce) {
-			return new Selection(name, settings(lettuce));
+			if (isMock(lettuce)) {
+				throw new InvalidLockStoreException(
+						"The property '%s' is '%s', but that bean is a mock.".formatted(PROPERTY, name),
+						"Add @AutoConfigureTestLocks to the test, so that its locks need no Redis.");
+			}
+			return new Selection(name, settings(name, lettuce));
 		}
 		throw new InvalidLockStoreException(
 				"The property '%s' is '%s', but that bean is a '%s' and not a LettuceConnectionFactory."
