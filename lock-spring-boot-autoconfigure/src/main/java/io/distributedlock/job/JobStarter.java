@@ -78,10 +78,20 @@ public final class JobStarter implements JobOperations, AopInfrastructureBean {
 			return CompletableFuture.failedFuture(new LockClosedException(name));
 		}
 		StartRequest request = createRequest(name, tasks);
+		request.watch();
+		submit(name, request);
+		return request.answer();
+	}
+
+	private void submit(String name, StartRequest request) {
 		Optional.ofNullable(lastRequest(name)).ifPresent(StartRequest::failIfTooLate);
 		StartRequest first = this.requests.merge(name, request, (last, added) -> last.isOpen() ? last : added);
-		return request.equals(first) ? request.send()
-				: CompletableFuture.failedFuture(request.busy("an earlier request is about to start it", null));
+		if (request.equals(first)) {
+			request.send();
+		}
+		else {
+			request.follow(first, () -> submit(name, request));
+		}
 	}
 
 	private JobHistory historyOf(String name) {

@@ -347,6 +347,54 @@ class JobOperationsTests {
 				"Check the lock store");
 	}
 
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void simultaneousRequestsInAnOutageAllGetTheFailureOfTheStore(boolean hangs) {
+		JobOperations operations = operations(add());
+		this.world.reachable = hangs ? new CompletableFuture<>()
+				: CompletableFuture.failedFuture(new LockStoreUnavailableException("Not connected", null));
+		List<CompletableFuture<Instant>> answers = List.of(operations.start("job"), operations.start("job"),
+				operations.start("job"));
+		this.world.down = true;
+		this.world.reachable.completeExceptionally(new TimeoutException());
+		answers.forEach((answer) -> assertFails(answer, LockStoreException.class, "The store is down"));
+	}
+
+	@Test
+	void requestBehindAWithdrawnOneTimesOutInAnOutage() {
+		JobOperations operations = operations(add());
+		this.world.reachable = new CompletableFuture<>();
+		CompletableFuture<Instant> first = operations.start("job");
+		CompletableFuture<Instant> second = operations.start("job");
+		first.cancel(false);
+		this.world.skipSeconds(30);
+		assertFails(second, LockStoreUnavailableException.class, "within 30 s. Its record is not available");
+		this.world.reachable.complete(null);
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void simultaneousRequestsGiveOneRunAfterAReconnection(boolean firstIsWithdrawn) {
+		Instance instance = add();
+		this.world.until(5);
+		this.world.reachable = new CompletableFuture<>();
+		CompletableFuture<Instant> first = operations(instance).start("job");
+		CompletableFuture<Instant> second = operations(instance).start("job");
+		if (firstIsWithdrawn) {
+			first.cancel(false);
+		}
+		this.world.reachable.complete(null);
+		await().atMost(PATIENCE).pollInSameThread().pollInterval(Duration.ofMillis(1)).until(() -> {
+			instance.act();
+			return first.isDone() && second.isDone();
+		});
+		assertThat(firstIsWithdrawn ? second : first).isCompletedWithValue(SIX);
+		if (!firstIsWithdrawn) {
+			assertBusy(second, "an earlier request");
+		}
+		assertThat(this.dueTimes).containsExactly(SIX, SIX);
+	}
+
 	@Test
 	void startWaitsForAReconnection() {
 		Instance instance = add();

@@ -35,6 +35,11 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 
 	volatile boolean recordLost;
 
+	/**
+	 * Readings hang until this completes, and fail if it fails.
+	 */
+	volatile CompletableFuture<Void> reachable = CompletableFuture.completedFuture(null);
+
 	volatile Runnable beforeNextRead;
 
 	volatile Runnable beforeNextWrite;
@@ -102,8 +107,7 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 		if (this.down) {
 			return CompletableFuture.failedFuture(new LockStoreException("The store is down", null));
 		}
-		return this.memory.jobRecords()
-			.read(key)
+		return this.reachable.thenCompose((reached) -> this.memory.jobRecords().read(key))
 			.thenApply((found) -> this.recordLost ? new Snapshot(0, "", found.holder(), found.time()) : found);
 	}
 
