@@ -75,7 +75,9 @@ public final class JobStarter implements JobOperations, AopInfrastructureBean {
 		Assert.notNull(name, "'name' must not be null");
 		List<PlannedTask> tasks = historyOf(name).ofKey(name).ownTasks();
 		if (this.jobs.shutdown().refusesStarts()) {
-			return CompletableFuture.failedFuture(new LockClosedException(name));
+			LockClosedException closed = new LockClosedException(name);
+			StartRequest.report(this.jobs, name, closed);
+			return CompletableFuture.failedFuture(closed);
 		}
 		StartRequest request = createRequest(name, tasks);
 		request.watch();
@@ -107,7 +109,8 @@ public final class JobStarter implements JobOperations, AopInfrastructureBean {
 		if (history == null) {
 			throw invalid(name, "this instance has no such job. Pass a name that JobOperations.statuses() lists");
 		}
-		if (this.jobs.requests(name) == null) {
+		// In a shutdown, the bean of the locks may be gone
+		if (!this.jobs.shutdown().refusesStarts() && this.jobs.requests(name) == null) {
 			throw invalid(name, NO_RECORD);
 		}
 		return history;

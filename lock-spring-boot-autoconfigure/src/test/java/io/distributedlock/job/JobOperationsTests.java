@@ -433,6 +433,21 @@ class JobOperationsTests {
 		assertThat(this.dueTimes).isEmpty();
 	}
 
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void requestAfterTheShutdownHasBegunIsReported(boolean beansAreDestroyed) {
+		Instance instance = add();
+		JobOperations operations = operations(instance);
+		instance.context.stop();
+		if (beansAreDestroyed) {
+			instance.context.close();
+		}
+		assertFails(operations.start("job"), LockClosedException.class, "'job'");
+		assertThat(this.log.warnings()).singleElement()
+			.asString()
+			.contains("A request to start job 'job' has failed", "stopping");
+	}
+
 	@Test
 	void cancellationWithdrawsARequestUntilItsClaimIsSent() {
 		Instance instance = add();
