@@ -86,10 +86,8 @@ class LockInterceptorConfiguration extends EarlyConfiguration {
 		PropertyWarnings.report(environment);
 		DistributedLockProperties properties = PropertyValues.binder(environment)
 			.bindOrCreate("distributed-lock", DistributedLockProperties.class);
-		PropertyCheck.isTrue(
-				!properties.isMdc()
-						|| ClassUtils.isPresent("org.slf4j.MDC", LockInterceptorConfiguration.class.getClassLoader()),
-				"mdc", true, "It needs SLF4J, which is not on the classpath.");
+		PropertyCheck.isTrue(!properties.isMdc() || ClassUtils.isPresent("org.slf4j.MDC", null), "mdc", true,
+				"It needs SLF4J, which is not on the classpath.");
 		PropertyCheck.duration("job-grace-period", properties.getJobGracePeriod(), Duration.ZERO);
 		properties.getLocks().forEach(LockInterceptorConfiguration::checkOverride);
 		advisor.setOrder(Math.max(properties.getAdvisorOrder(), MIN_ORDER));
