@@ -20,6 +20,7 @@ import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -86,6 +87,9 @@ class ApplicationTests {
 			@Override
 			protected GenericApplicationContext prepareApplicationContext(Class<?> application) {
 				AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
+				// The scan would find a @RepositoryDefinition of other tests, which
+				// Spring Data 3.5 cannot process
+				TestPropertyValues.of("spring.data.redis.repositories.enabled=false").applyTo(context);
 				context.register(application);
 				return context;
 			}
