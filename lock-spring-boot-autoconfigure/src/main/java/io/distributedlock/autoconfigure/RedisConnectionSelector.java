@@ -46,7 +46,7 @@ final class RedisConnectionSelector {
 
 	private static final String SCOPED = "The connection factory '%s' has a scope such as @RefreshScope, but locks keep its first "
 			+ "settings until a restart. If its password changes, they fail at their next reconnection. To rotate a password, "
-			+ "use a factory without a scope, whose RedisCredentialsProviderFactory supplies the current one.";
+			+ "use a LettuceConnectionFactory without a scope, whose RedisCredentialsProviderFactory supplies the current one.";
 
 	private static final PrintableLog logger = PrintableLog.of(RedisConnectionSelector.class);
 
@@ -71,8 +71,9 @@ final class RedisConnectionSelector {
 		try {
 			NamedBeanHolder<?> selected = this.beanFactory.resolveNamedBean(RedisConnectionFactory.class);
 			Object factory = withoutProxy(selected.getBeanInstance());
+			warnIfScoped(selected.getBeanName(), factory);
 			return (factory instanceof LettuceConnectionFactory lettuce && !isMock(lettuce))
-					? new Selection(selected.getBeanName(), settings(selected.getBeanName(), lettuce))
+					? new Selection(selected.getBeanName(), settings(lettuce))
 					: besideAnotherClient(selected.getBeanName(), factory);
 		}
 		catch (NoUniqueBeanDefinitionException ex) {
@@ -113,7 +114,7 @@ final class RedisConnectionSelector {
 	 * and one with deep stubs has all kinds at once. A spy has that of its real factory.
 	 */
 	private static boolean isMock(LettuceConnectionFactory factory) {
-		return factory.getClientConfiguration() == null
+		return factory.getClientConfiguration() == null || factory.getStandaloneConfiguration() == null
 				|| (factory.getClusterConfiguration() != null && factory.getSentinelConfiguration() != null);
 	}
 
@@ -141,12 +142,16 @@ final class RedisConnectionSelector {
 		return new Selection(null, settings);
 	}
 
-	private RedisConnectionSettings settings(String name, LettuceConnectionFactory factory) {
+	/**
+	 * Instances refresh one by one, so following a new address would let two callers in.
+	 */
+	private static void warnIfScoped(String name, Object factory) {
 		if (factory instanceof ScopedObject) {
-			// Instances refresh one by one, so following a new address would let two
-			// callers in
 			logger.warn(SCOPED.formatted(name));
 		}
+	}
+
+	private RedisConnectionSettings settings(LettuceConnectionFactory factory) {
 		RedisConfiguration masterAndReplicas = this.boot.staticMasterAndReplicas(factory);
 		if (masterAndReplicas instanceof WithDatabaseIndex locks && locks.getDatabase() != factory.getDatabase()) {
 			logger.warn(OTHER_DATABASE.formatted(locks.getDatabase(), factory.getDatabase(), PROPERTY, NEW_BEAN));
@@ -181,7 +186,8 @@ final class RedisConnectionSelector {
 						"The property '%s' is '%s', but that bean is a mock.".formatted(PROPERTY, name),
 						"Add @AutoConfigureTestLocks to the test, so that its locks need no Redis.");
 			}
-			return new Selection(name, settings(name, lettuce));
+			warnIfScoped(name, lettuce);
+			return new Selection(name, settings(lettuce));
 		}
 		throw new InvalidLockStoreException(
 				"The property '%s' is '%s', but that bean is a '%s' and not a LettuceConnectionFactory."

@@ -48,6 +48,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import org.springframework.test.util.ReflectionTestUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.spy;
 
@@ -184,6 +185,28 @@ class RedisConnectionSelectorTests {
 				.registerSingleton("redis", mock(LettuceConnectionFactory.class, answers)))
 			.withPropertyValues("spring.data.redis.url=redis://orders:secret@127.0.0.1:2/3")
 			.run((context) -> assertThat(redis(context)).isEqualTo(standalone(2)));
+	}
+
+	@Test
+	void besideAPartlyStubbedMockUsesTheConfiguredAddress() {
+		LettuceConnectionFactory factory = mock();
+		given(factory.getClientConfiguration()).willReturn(LettuceClientConfiguration.defaultConfiguration());
+		this.bootRunner.withBean("redis", LettuceConnectionFactory.class, () -> factory)
+			.withPropertyValues("spring.data.redis.url=redis://orders:secret@127.0.0.1:2/3")
+			.run((context) -> assertThat(redis(context)).isEqualTo(standalone(2)));
+	}
+
+	@Test
+	void warnsOfAScopedFactoryThatIsDeclaredAsItsInterface() {
+		try (OwnLog log = new OwnLog()) {
+			this.bootRunner
+				.withInitializer(
+						(context) -> context.getBeanFactory().registerScope("refresh", new SimpleThreadScope()))
+				.withUserConfiguration(RefreshedInterfaceConfiguration.class)
+				.withPropertyValues("spring.data.redis.url=redis://127.0.0.1:2")
+				.run((context) -> assertThat(context).hasNotFailed());
+			assertThat(log.warnings()).filteredOn((line) -> line.contains("'refreshed' has a scope")).hasSize(1);
+		}
 	}
 
 	@Test
@@ -441,6 +464,17 @@ class RedisConnectionSelectorTests {
 			factory.setEarlyStartup(false);
 			factory.setAutoStartup(false);
 			return factory;
+		}
+
+	}
+
+	@Configuration(proxyBeanMethods = false)
+	static class RefreshedInterfaceConfiguration {
+
+		@Bean
+		@Scope(scopeName = "refresh", proxyMode = ScopedProxyMode.TARGET_CLASS)
+		RedisConnectionFactory refreshed() {
+			return new RefreshedConfiguration().refreshed();
 		}
 
 	}
