@@ -63,7 +63,7 @@
 			</build>
 		</profile>
 		<profile>
-			<!-- An executable jar, with what the endpoint and the fence need -->
+			<!-- An executable jar, with what the meters and the fence need -->
 			<id>packaged</id>
 			<dependencies>
 				<dependency>

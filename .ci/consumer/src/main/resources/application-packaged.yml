@@ -3,9 +3,3 @@ distributed-lock:
   response-timeout: 10s
   wait-time: 30s
   fence.initialize-schema: always
-management:
-  endpoint.locks.access: unrestricted
-  endpoints.jmx.exposure.include: locks
-spring.jmx:
-  enabled: true
-  unique-names: true

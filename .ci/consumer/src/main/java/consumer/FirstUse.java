@@ -25,7 +25,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockToken;
 import io.distributedlock.OnContention;
 import io.distributedlock.ScheduledLock;
-import io.distributedlock.actuate.endpoint.LocksEndpoint;
+import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.job.JobOperations;
 import reactor.core.publisher.Mono;
 
@@ -99,7 +99,7 @@ final class FirstUse {
 		await(this.here.executeAsync(LockSpec.of("future"), (lease) -> CompletableFuture.completedFuture(see("future"))));
 		await(this.context.getBean(JobOperations.class).start("report"));
 		passToken();
-		releaseByForce(this.context.getBean(LocksEndpoint.class));
+		releaseByForce(this.context.getBean(LockTemplate.class));
 		CyclicBarrier both = new CyclicBarrier(2);
 		Future<Boolean> other = inCommonPool(() -> isVictim(this.there, "b", "a", both));
 		Assert.state(isVictim(this.here, "a", "b", both) | await(other), "A deadlock was not detected");
@@ -127,11 +127,11 @@ final class FirstUse {
 		this.there.release(spec, token);
 	}
 
-	private void releaseByForce(LocksEndpoint endpoint) throws Exception {
+	private void releaseByForce(LockTemplate operator) throws Exception {
 		try (LockLease lease = this.there.acquire(LockSpec.of("forced"))) {
 			lease.onLost((lost) -> see("onLost"));
-			Assert.state(endpoint.lock(lease.key()).held(), "The endpoint does not show a lock");
-			endpoint.forceRelease(lease.key());
+			Assert.state(operator.inspect(LockSpec.of("forced")).held(), "A held lock is not shown");
+			operator.forceRelease(lease.key());
 			await(threadOf("onLost"));
 		}
 	}
