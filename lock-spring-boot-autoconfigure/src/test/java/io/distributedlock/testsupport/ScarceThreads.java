@@ -8,7 +8,7 @@ import io.distributedlock.internal.DaemonThreads;
 import org.springframework.test.util.ReflectionTestUtils;
 
 /**
- * Creates threads that cannot be started while a test says so.
+ * Refuses new threads while a test says so.
  */
 public final class ScarceThreads implements ThreadFactory {
 
@@ -33,14 +33,8 @@ public final class ScarceThreads implements ThreadFactory {
 		if (this.refusals.getAndDecrement() <= 0) {
 			return DaemonThreads.ofLibrary("scarce").newThread(task);
 		}
-		return new Thread() {
-
-			@Override
-			public void start() {
-				throw new InternalError("unable to create native thread");
-			}
-
-		};
+		// Not in start(), which the pools of later JDKs do not call
+		throw new InternalError("unable to create native thread");
 	}
 
 }
