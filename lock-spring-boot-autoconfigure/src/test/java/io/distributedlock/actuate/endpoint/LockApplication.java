@@ -34,7 +34,7 @@ import org.springframework.http.client.ReactorResourceFactory;
  */
 final class LockApplication implements AutoCloseable {
 
-	private final HttpClient client = HttpClient.newHttpClient();
+	private volatile HttpClient client = HttpClient.newHttpClient();
 
 	private final ConfigurableApplicationContext context;
 
@@ -91,7 +91,12 @@ final class LockApplication implements AutoCloseable {
 		if (headers.length > 0) {
 			request.headers(headers);
 		}
-		return this.client.send(request.build(), BodyHandlers.ofString());
+		HttpResponse<String> response = this.client.send(request.build(), BodyHandlers.ofString());
+		if (response.statusCode() == 400) {
+			// Drop the pool, which may still have the connection that Tomcat is closing
+			this.client = HttpClient.newHttpClient();
+		}
+		return response;
 	}
 
 	/**
