@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -32,6 +33,8 @@ class FakeProvider implements Provider {
 
 	private final Queue<UUID> lookups = new ConcurrentLinkedQueue<>();
 
+	private final Set<String> invalidTokens = ConcurrentHashMap.newKeySet();
+
 	private final Faults faults;
 
 	private volatile Predicate<UUID> failingLookups = (id) -> false;
@@ -43,6 +46,10 @@ class FakeProvider implements Provider {
 	@Override
 	public Status charge(UUID id, long cents, String cardToken) {
 		this.faults.reached(Step.SENT);
+		// A provider may check the token before it looks at the idempotency key
+		if (this.invalidTokens.contains(cardToken)) {
+			throw new IllegalArgumentException("Invalid token");
+		}
 		Status answer = this.byKey.computeIfAbsent(id, (key) -> decide(id, cents, cardToken));
 		this.faults.reached(Step.CHARGED);
 		return answer;
@@ -77,6 +84,10 @@ class FakeProvider implements Provider {
 
 	List<UUID> lookups() {
 		return List.copyOf(this.lookups);
+	}
+
+	void invalidate(String cardToken) {
+		this.invalidTokens.add(cardToken);
 	}
 
 	void expireKeys() {

@@ -151,6 +151,25 @@ class TopUpTests {
 		assertThat(topUp(this.id)).isEqualTo(Status.PAID);
 	}
 
+	@ParameterizedTest
+	@ValueSource(strings = { FakeProvider.GOOD_CARD, "another" })
+	void chargeWhoseReplyWasLostIsCreditedAlthoughItsRepeatIsRejected(String token) throws Exception {
+		breakRequestAt(Step.CHARGED, this.id);
+		this.provider.invalidate(token);
+		assertThat(status(post(this.id, 1, "100", token))).isEqualTo(Status.PENDING);
+		runJob();
+		assertThat(this.books.balance(1)).isEqualTo(100);
+	}
+
+	@Test
+	void topUpWithAnInvalidTokenStaysPendingUntilAFreshOneArrives() throws Exception {
+		this.provider.invalidate("expired");
+		assertThat(status(post(this.id, 1, "100", "expired"))).isEqualTo(Status.PENDING);
+		runJob();
+		assertThat(this.books.statuses()).containsExactly(Status.PENDING);
+		assertThat(topUp(this.id)).isEqualTo(Status.PAID);
+	}
+
 	@Test
 	void jobRecordsADeclineWhoseReplyWasLost() throws Exception {
 		this.faults.breakConnectionAt(Step.CHARGED);
