@@ -2,9 +2,10 @@ package io.distributedlock.redis;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.Locale;
 
+import io.distributedlock.testsupport.PersianLocale;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -14,18 +15,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 class LockScriptsTests {
 
 	@Test
+	@ExtendWith(PersianLocale.class)
 	void constantsHaveAsciiDigitsInEveryLocale() {
-		Locale before = Locale.getDefault(Locale.Category.FORMAT);
-		Locale.setDefault(Locale.Category.FORMAT, Locale.forLanguageTag("ar-EG"));
-		try {
-			assertThat("%d".formatted(64)).as("digits of this locale").isNotEqualTo("64");
-			LockScripts scripts = LockScripts.of("my-locks:", Duration.ofMinutes(1), 64);
-			assertThat(new String(scripts.run().source(), StandardCharsets.UTF_8))
-				.startsWith("local channels, fence_ttl, tokens = 'my\\045locks:', '60000', 64\n");
-		}
-		finally {
-			Locale.setDefault(Locale.Category.FORMAT, before);
-		}
+		LockScripts scripts = LockScripts.of("my-locks:", Duration.ofMinutes(1), 64);
+		assertThat(new String(scripts.run().source(), StandardCharsets.UTF_8))
+			.startsWith("local channels, fence_ttl, tokens = 'my\\045locks:', '60000', 64\n");
 	}
 
 }

@@ -57,7 +57,7 @@ final class MdcLogContext {
 			return property.apply(leases.get(0));
 		}
 		int left = leases.size() - MAX_LOCKS;
-		Stream<String> more = (left > 0) ? Stream.of("and %d more".formatted(left)) : Stream.empty();
+		Stream<String> more = (left > 0) ? Stream.of("and %s more".formatted(left)) : Stream.empty();
 		return Stream.concat(leases.stream().limit(MAX_LOCKS).map(property).distinct(), more)
 			.collect(Collectors.joining(", "));
 	}
