@@ -119,6 +119,22 @@ class RedlockLockStoreConfigurationTests {
 	}
 
 	@Test
+	void hostsMayHaveUnderscores() {
+		this.contextRunner
+			.withPropertyValues("distributed-lock.redlock.nodes[0]=redis://me:s%40fe@shop_0:7000/2",
+					"distributed-lock.redlock.nodes[1]=rediss://shop_1:7001",
+					"distributed-lock.redlock.nodes[2]=redis://you:secret@shop_2",
+					"distributed-lock.redlock.username=all", "distributed-lock.redlock.password=shared")
+			.run((context) -> {
+				List<NodeSettings> servers = nodes(context);
+				assertThat(servers).extracting(NodeSettings::address)
+					.containsExactly("shop_0:7000", "shop_1:7001", "shop_2:6379");
+				assertThat(servers).extracting(RedlockLockStoreConfigurationTests::credentials)
+					.containsExactly("me:s@fe", "all:shared", "you:secret");
+			});
+	}
+
+	@Test
 	void nodeMayHaveTimeoutsOfItsOwn() {
 		this.contextRunner
 			.withPropertyValues("distributed-lock.redlock.nodes[0].uri=redis://one",

@@ -36,7 +36,14 @@ public record NodeSettings(RedisURI uri, SslOptions sslOptions, @Nullable Durati
 	 * @return the settings
 	 */
 	public static NodeSettings of(String uri) {
-		return new NodeSettings(RedisURI.create(uri), SslOptions.create(), null, null);
+		RedisURI parsed = RedisURI.create(uri);
+		// If the host has an underscore, Lettuce takes the port for a part of it
+		if (parsed.getHost() != null && parsed.getHost().matches("[^:]+:\\d+")) {
+			String[] address = parsed.getHost().split(":", 2);
+			parsed.setHost(address[0]);
+			parsed.setPort(Integer.parseInt(address[1]));
+		}
+		return new NodeSettings(parsed, SslOptions.create(), null, null);
 	}
 
 	/**
