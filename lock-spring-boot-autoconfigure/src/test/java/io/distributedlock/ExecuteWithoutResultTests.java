@@ -14,6 +14,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.eq;
 import static org.mockito.BDDMockito.then;
+import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.Mockito.spy;
 
 /**
@@ -52,6 +53,18 @@ class ExecuteWithoutResultTests {
 		LockOperations decorator = spy(this.locks);
 		decorator.executeWithoutResult(this.lock, LockLease::ensureHeld);
 		then(decorator).should().execute(eq(this.lock), any());
+	}
+
+	@Test
+	void decoratorOfExecuteSeesNoResult() {
+		LockOperations decorator = spy(this.locks);
+		List<Object> results = new ArrayList<>();
+		willAnswer((call) -> {
+			results.add(call.callRealMethod());
+			return null;
+		}).given(decorator).execute(eq(this.lock), any());
+		decorator.executeWithoutResult(this.lock, LockLease::ensureHeld);
+		assertThat(results).singleElement().isNull();
 	}
 
 }
