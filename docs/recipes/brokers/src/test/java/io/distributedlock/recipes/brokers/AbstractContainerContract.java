@@ -208,7 +208,7 @@ abstract class AbstractContainerContract {
 		});
 	}
 
-	private void awaitAttempts(Class<? extends Throwable> failure) {
+	void awaitAttempts(Class<? extends Throwable> failure) {
 		await().untilAsserted(() -> assertThat(failures(failure)).isGreaterThanOrEqualTo(ATTEMPTS));
 	}
 

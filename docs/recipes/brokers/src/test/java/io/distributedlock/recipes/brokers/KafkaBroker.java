@@ -41,9 +41,13 @@ final class KafkaBroker implements Broker {
 		this.server.startup();
 	}
 
+	String address() {
+		return "127.0.0.1:" + this.port;
+	}
+
 	@Override
 	public String[] properties() {
-		return new String[] { "spring.kafka.bootstrap-servers=127.0.0.1:" + this.port,
+		return new String[] { "spring.kafka.bootstrap-servers=" + address(),
 				"spring.kafka.consumer.auto-offset-reset=earliest", "spring.cloud.stream.default-binder=kafka" };
 	}
 

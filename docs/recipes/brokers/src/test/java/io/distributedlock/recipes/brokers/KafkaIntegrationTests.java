@@ -4,7 +4,9 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.DistributedLock;
@@ -13,6 +15,14 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.OnContention;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.serialization.StringDeserializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
@@ -40,7 +50,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 class KafkaIntegrationTests {
 
-	private static Broker broker;
+	private static KafkaBroker broker;
 
 	@BeforeAll
 	static void startBroker(@TempDir Path directory) throws IOException {
@@ -121,8 +131,78 @@ class KafkaIntegrationTests {
 
 	}
 
+	/**
+	 * What a container with the manual's {@code deadLetters} must also do.
+	 */
+	abstract static class AbstractDeadLetterContract extends AbstractKafkaContract {
+
+		private static final String SIZE_LIMIT = "max.message.bytes";
+
+		private final String deadLetters = this.destination + "-dlt";
+
+		@Test
+		@SuppressWarnings("unchecked")
+		void failedRecordIsPublishedToATopicWithFewerPartitions() throws Exception {
+			this.application.close();
+			String source = this.destination + "-partitioned";
+			try (Admin admin = admin()) {
+				admin.createTopics(List.of(topic(source, 2), topic(source + "-dlt", 1))).all().get();
+			}
+			startApplication("--destination=" + source,
+					"--spring.cloud.stream.bindings.book-in-0.destination=" + source);
+			for (String id : List.of(Ledger.INVALID, "7")) {
+				byte[] value = payload(id).getBytes(StandardCharsets.UTF_8);
+				this.application.getBean(KafkaTemplate.class).send(source, 1, null, value).join();
+			}
+			assertBooked("7");
+			assertInvalidRecordIsIn(source + "-dlt");
+		}
+
+		@Test
+		void recordOutlastsARefusedDeadLetterAndARestart() throws Exception {
+			try (Admin admin = admin()) {
+				// Too small for a dead letter, but not for the marker of a transaction
+				admin.createTopics(List.of(topic(this.deadLetters, 1).configs(Map.of(SIZE_LIMIT, "200")))).all().get();
+				send(this.application, Ledger.INVALID);
+				send(this.application, "7");
+				awaitAttempts(IllegalArgumentException.class);
+				this.application.close();
+				assertThat(this.ledger.booked).isEmpty();
+				ConfigResource topic = new ConfigResource(ConfigResource.Type.TOPIC, this.deadLetters);
+				AlterConfigOp noLimit = new AlterConfigOp(new ConfigEntry(SIZE_LIMIT, ""), AlterConfigOp.OpType.DELETE);
+				admin.incrementalAlterConfigs(Map.of(topic, List.of(noLimit))).all().get();
+			}
+			startApplication();
+			assertBooked("7");
+			assertInvalidRecordIsIn(this.deadLetters);
+		}
+
+		private void assertInvalidRecordIsIn(String topic) {
+			Map<String, Object> settings = Map.of("bootstrap.servers", broker.address(), "auto.offset.reset",
+					"earliest", "isolation.level", "read_committed");
+			StringDeserializer text = new StringDeserializer();
+			try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings, text, text)) {
+				consumer.assign(List.of(new TopicPartition(topic, 0)));
+				List<String> values = new ArrayList<>();
+				await().untilAsserted(() -> {
+					consumer.poll(Duration.ofMillis(100)).forEach((record) -> values.add(record.value()));
+					assertThat(values).containsExactly(payload(Ledger.INVALID));
+				});
+			}
+		}
+
+		private static Admin admin() {
+			return Admin.create(Map.of("bootstrap.servers", broker.address()));
+		}
+
+		private static NewTopic topic(String name, int partitions) {
+			return new NewTopic(name, partitions, (short) 1);
+		}
+
+	}
+
 	@Nested
-	class WithErrorHandler extends AbstractKafkaContract {
+	class WithErrorHandler extends AbstractDeadLetterContract {
 
 		@Override
 		Class<?> listener() {
@@ -137,7 +217,7 @@ class KafkaIntegrationTests {
 	}
 
 	@Nested
-	class WithTransactions extends AbstractKafkaContract {
+	class WithTransactions extends AbstractDeadLetterContract {
 
 		@Test
 		void messageOutlastsLocksThatAreLostBeforeTheCommit() {
@@ -203,7 +283,7 @@ class KafkaIntegrationTests {
 	}
 
 	@Nested
-	class WithBinder extends AbstractKafkaContract {
+	class WithBinder extends AbstractDeadLetterContract {
 
 		@Override
 		Class<?> listener() {
