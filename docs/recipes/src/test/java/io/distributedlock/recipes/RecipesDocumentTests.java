@@ -37,7 +37,8 @@ class RecipesDocumentTests {
 	@ParameterizedTest
 	@CsvSource({ "annotation.md, The fencing token", "redis.md, A Redis or user only for locks", "once.md, A throttle",
 			"annotation.md, Several locks", "annotation.md, Locking only some calls", "lock-operations.md, Leases",
-			"scheduled-jobs.md, Running a job by hand", "testing.md, A lost lock" })
+			"scheduled-jobs.md, Running a job by hand", "testing.md, A lost lock",
+			"tenant-jobs.md, One retried loop" })
 	void codeOfASectionIsCompiled(String page, String heading) throws IOException {
 		String section = Files.readString(RecipesDocument.DOCS.resolve(page)).split("# " + heading + "\n", 2)[1];
 		List<String> sources = sources(".java");
@@ -45,9 +46,12 @@ class RecipesDocumentTests {
 			.allSatisfy((code) -> assertThat(sources).anyMatch((source) -> source.contains(withoutSpace(code))));
 	}
 
-	@Test
-	void loopOverTenantsIsCompiled() throws IOException {
-		String code = CODE.matcher(RecipesDocument.read("tenant-jobs.md")).results().findFirst().orElseThrow().group(1);
+	@ParameterizedTest
+	@CsvSource({ "tenant-jobs.md, One job for each tenant", "deadlocks.md, Deadlocks",
+			"reliability.md, What a lock guarantees" })
+	void abridgedCodeIsCompiled(String page, String heading) throws IOException {
+		String section = RecipesDocument.read(page).split("# " + heading + "\n", 2)[1];
+		String code = CODE.matcher(section).results().findFirst().orElseThrow().group(1);
 		assertThat(sources(".java")).anyMatch((source) -> Stream.of(code.split("…"))
 			.allMatch((part) -> source.contains(withoutSpace(part).replaceFirst("^}", ""))));
 	}

@@ -6,6 +6,7 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
 
 import org.springframework.resilience.annotation.Retryable;
+import org.springframework.transaction.annotation.Transactional;
 
 /**
  * The example of a lock among other annotations.
@@ -14,8 +15,11 @@ class Orders {
 
 	private final Carrier carrier;
 
-	Orders(Carrier carrier) {
+	private final Stock stock;
+
+	Orders(Carrier carrier, Stock stock) {
 		this.carrier = carrier;
+		this.stock = stock;
 	}
 
 	// needs @EnableResilientMethods
@@ -24,6 +28,24 @@ class Orders {
 	@DistributedLock(name = "order", key = "#id")
 	void ship(long id) {
 		this.carrier.book(id);
+	}
+
+	@Retryable(includes = { LockNotAcquiredException.class, LockStoreUnavailableException.class },
+			excludes = DuplicateCallException.class)
+	@DistributedLock(name = "order", key = "#id")
+	@DistributedLock(name = "stock", key = "#sku") // the same lock as on stock.remove
+	void ship(long id, String sku) {
+		this.carrier.book(id);
+		this.stock.remove(sku);
+	}
+
+	static class Stock {
+
+		@DistributedLock(name = "stock", key = "#sku")
+		@Transactional
+		void remove(String sku) {
+		}
+
 	}
 
 	interface Carrier {

@@ -7,6 +7,7 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockFailure;
 import io.distributedlock.LockFailureListener;
+import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
@@ -89,6 +90,34 @@ class OrdersTests {
 	}
 
 	@Test
+	void busyInnerLockCausesNoSecondBooking() {
+		endAtFirstFailure(this.locks.holdElsewhere("stock::tea"));
+		this.orders.ship(7, "tea");
+		then(this.carrier).should().book(7);
+	}
+
+	@Test
+	void outageBeforeTheInnerCallCausesNoSecondBooking() {
+		willAnswer((call) -> {
+			endAtFirstFailure(this.locks.outage());
+			return null;
+		}).willDoNothing().given(this.carrier).book(7);
+		this.orders.ship(7, "tea");
+		then(this.carrier).should().book(7);
+	}
+
+	@Test
+	void innerLockThatIsLostToAnotherCallerCausesNoSecondBooking() {
+		willAnswer((call) -> {
+			this.locks.lose("stock::tea");
+			endAtFirstFailure(this.locks.holdElsewhere("stock::tea"));
+			return null;
+		}).willDoNothing().given(this.carrier).book(7);
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> this.orders.ship(7, "tea"));
+		then(this.carrier).should().book(7);
+	}
+
+	@Test
 	void failureOfTheMethodIsNotRetried() {
 		willThrow(new IllegalStateException("No reply")).willDoNothing().given(this.carrier).book(7);
 		assertThatIllegalStateException().isThrownBy(() -> this.orders.ship(7));
@@ -136,7 +165,7 @@ class OrdersTests {
 	@EnableResilientMethods
 	@EnableTransactionManagement
 	@ImportAutoConfiguration(DistributedLockAutoConfiguration.class)
-	@Import({ Orders.class, Mails.class })
+	@Import({ Orders.class, Orders.Stock.class, Mails.class })
 	static class Shop {
 
 		@Bean

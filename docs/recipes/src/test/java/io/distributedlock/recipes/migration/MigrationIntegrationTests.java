@@ -20,6 +20,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.application.database.DatabaseServer;
 import io.distributedlock.integration.DistributedLockRegistry;
 import io.distributedlock.recipes.RecipesDocument;
+import io.distributedlock.recipes.migration.Wallets.FirstDeployment;
 import io.distributedlock.shedlock.DistributedLockProvider;
 import jakarta.persistence.EntityManager;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -65,6 +66,8 @@ class MigrationIntegrationTests {
 	private static ConfigurableApplicationContext context;
 
 	private final LockOperations locks = context.getBean(LockOperations.class);
+
+	private final FirstDeployment firstDeployment = context.getBean(FirstDeployment.class);
 
 	@BeforeAll
 	static void start() throws Exception {
@@ -116,8 +119,8 @@ class MigrationIntegrationTests {
 	void releaseWithTheAspectAndOurLockLosesNoDebitBesideItsNeighbours() {
 		Wallets wallets = context.getBean(Wallets.class);
 		open(3);
-		together(() -> wallets.debitWithTheAspect(3, 1), () -> wallets.debitWithBothLocks(3, 1));
-		together(() -> wallets.debitWithBothLocks(3, 1), () -> wallets.debit(3, 1));
+		together(() -> wallets.debitWithTheAspect(3, 1), () -> this.firstDeployment.debit(3, 1));
+		together(() -> this.firstDeployment.debit(3, 1), () -> wallets.debit(3, 1));
 		assertThat(balance(3)).isEqualTo(20);
 	}
 
@@ -125,7 +128,7 @@ class MigrationIntegrationTests {
 	void callerThatOutlastsAShortLeaseOfTheAspectStillCommits() {
 		open(4);
 		context.getBean(TransactionTemplate.class).executeWithoutResult((caller) -> {
-			context.getBean(Wallets.class).debitWithBothLocks(4, 10);
+			this.firstDeployment.debit(4, 10);
 			Awaitility.await().pollDelay(Duration.ofSeconds(3)).until(() -> true);
 			context.getBean(EntityManager.class).persist(new Wallet(5, 10));
 		});
@@ -137,7 +140,7 @@ class MigrationIntegrationTests {
 	void firstDeploymentFreesTheLockAtTheAspectsCommitAndNotAtTheCallers() {
 		open(6);
 		context.getBean(TransactionTemplate.class).executeWithoutResult((caller) -> {
-			context.getBean(Wallets.class).debitWithBothLocks(6, 10);
+			this.firstDeployment.debit(6, 10);
 			assertThat(CompletableFuture.supplyAsync(() -> {
 				Optional<LockLease> other = this.locks.tryAcquire(LockSpec.of("wallet", 6));
 				other.ifPresent(LockLease::release);
@@ -283,7 +286,8 @@ class MigrationIntegrationTests {
 
 	@SpringBootConfiguration
 	@EnableAutoConfiguration
-	@Import({ Shipping.class, SlowCarrier.class, Wallets.class, OwnAspect.class, OwnAspect.NewTransaction.class })
+	@Import({ Shipping.class, SlowCarrier.class, Wallets.class, FirstDeployment.class, OwnAspect.class,
+			OwnAspect.NewTransaction.class })
 	static class Application {
 
 		@Bean

@@ -25,14 +25,8 @@ class Wallets {
 		this.entities.find(Wallet.class, id).debit(amount);
 	}
 
-	@RedissonLock
-	@DistributedLock(name = "wallet", key = "#id")
-	void debitWithBothLocks(long id, long amount) {
-		this.entities.find(Wallet.class, id).debit(amount);
-	}
-
 	// keep your aspect's propagation; add the fence after the move
-	@DistributedLock(name = "wallet", key = "#id")
+	@DistributedLock(name = "wallet", key = "#id", waitTime = "1m")
 	@Transactional(propagation = Propagation.REQUIRES_NEW)
 	void debit(long id, long amount) {
 		this.entities.find(Wallet.class, id).debit(amount);
@@ -41,6 +35,22 @@ class Wallets {
 	@DistributedLock(name = "wallet", key = "#id")
 	void debitWithoutATransaction(long id, long amount) {
 		this.entities.find(Wallet.class, id).debit(amount);
+	}
+
+	static class FirstDeployment {
+
+		private final EntityManager entities;
+
+		FirstDeployment(EntityManager entities) {
+			this.entities = entities;
+		}
+
+		@RedissonLock // its aspect opens the transaction, and needs @Order(0)
+		@DistributedLock(name = "wallet", key = "#id", waitTime = "1m")
+		void debit(long id, long amount) {
+			this.entities.find(Wallet.class, id).debit(amount);
+		}
+
 	}
 
 }

@@ -1,6 +1,7 @@
 package io.distributedlock.recipes.user;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 
 import io.distributedlock.LockOperations;
@@ -14,16 +15,52 @@ import redis.embedded.RedisServer;
 
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
+import org.springframework.boot.env.YamlPropertySourceLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.core.env.PropertySource;
+import org.springframework.core.io.ByteArrayResource;
 import org.springframework.data.redis.core.StringRedisTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests the manual's connection factory for locks, with the manual's Redis user.
+ * Tests the manual's Redis settings, and its connection factory and user for locks.
  */
 @Tag("full")
 class LockRedisIntegrationTests {
+
+	@Test
+	void usualSettingsAreEnoughForLocks() throws IOException {
+		String yaml = Files.readString(RecipesDocument.DOCS.resolve("redis.md")).split("```(yaml)?", 3)[1];
+		PropertySource<?> settings = new YamlPropertySourceLoader()
+			.load("manual", new ByteArrayResource(yaml.getBytes(StandardCharsets.UTF_8)))
+			.get(0);
+		int port = DatabaseServer.freePort();
+		RedisServer redis = RedisServer.newRedisServer()
+			.bind("127.0.0.1")
+			.port(port)
+			.setting("save \"\"")
+			.setting("requirepass secret")
+			.build();
+		redis.start();
+		try {
+			new ApplicationContextRunner()
+				.withInitializer((context) -> context.getEnvironment().getPropertySources().addLast(settings))
+				.withConfiguration(
+						AutoConfigurations.of(DataRedisAutoConfiguration.class, DistributedLockAutoConfiguration.class))
+				.withPropertyValues("REDIS_HOST=127.0.0.1", "REDIS_PASSWORD=secret", "spring.data.redis.port=" + port,
+						"distributed-lock.wait-time=1m")
+				.run((context) -> {
+					Boolean stored = context.getBean(LockOperations.class)
+						.execute(LockSpec.of("order", 42),
+								(lease) -> context.getBean(StringRedisTemplate.class).hasKey("lock:{order::42}"));
+					assertThat(stored).isTrue();
+				});
+		}
+		finally {
+			redis.stop();
+		}
+	}
 
 	@Test
 	void copiedUserHasNoPasswordThatOthersKnow() throws IOException {
