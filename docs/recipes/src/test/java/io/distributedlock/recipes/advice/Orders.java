@@ -36,7 +36,7 @@ class Orders {
 	@DistributedLock(name = "stock", key = "#sku") // the same lock as on stock.remove
 	void ship(long id, String sku) {
 		this.carrier.book(id);
-		this.stock.remove(sku);
+		this.stock.remove(sku); // must not have onceFor, SKIP or a fallback
 	}
 
 	static class Stock {
