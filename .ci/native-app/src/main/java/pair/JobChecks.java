@@ -2,6 +2,7 @@ package pair;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 
 import org.springframework.data.redis.core.StringRedisTemplate;
@@ -15,11 +16,14 @@ class JobChecks {
 
 	private static final int DUE_TIMES = 4;
 
+	private final Jobs.Locked jobs;
+
 	private final Partner partner;
 
 	private final StringRedisTemplate redis;
 
-	JobChecks(Partner partner, StringRedisTemplate redis) {
+	JobChecks(Jobs.Locked jobs, Partner partner, StringRedisTemplate redis) {
+		this.jobs = jobs;
 		this.partner = partner;
 		this.redis = redis;
 	}
@@ -39,6 +43,10 @@ class JobChecks {
 				.filter((due) -> due == 0 || expected.contains(due))
 				.toList();
 			Pair.expect("the due times of the job '" + job + "'", runs, expected);
+		}
+		// Otherwise the follower could hide that the leader runs no jobs
+		if (this.partner.follows()) {
+			Pair.expect("the jobs that the leader has run", this.jobs.ranHere(), Set.copyOf(Jobs.NAMES));
 		}
 	}
 

@@ -4,6 +4,8 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.job.DueTime;
@@ -86,6 +88,8 @@ class Jobs implements SchedulingConfigurer {
 	@Component
 	static class Locked {
 
+		private final Set<String> ranHere = ConcurrentHashMap.newKeySet();
+
 		private final StringRedisTemplate redis;
 
 		Locked(StringRedisTemplate redis) {
@@ -109,7 +113,12 @@ class Jobs implements SchedulingConfigurer {
 			note(tenant);
 		}
 
+		Set<String> ranHere() {
+			return this.ranHere;
+		}
+
 		private void note(String job) {
+			this.ranHere.add(job);
 			long due = DueTime.current().map(Instant::getEpochSecond).orElse(0L);
 			this.redis.opsForList().rightPush("runs:" + job, Long.toString(due));
 		}
