@@ -44,6 +44,7 @@ class KeyChecks {
 		Pair.expect("a record", this.keys.of(new Price(AMOUNT)), "price::Price[amount=1.5]");
 		Pair.expect("an entry of a map", this.keys.of(Map.of("a", "x")), "map::x");
 		Pair.expect("a member of an interface", this.keys.of(new Debit("d")), "command::d");
+		Pair.expect("the method and an element", this.keys.of(List.of(4L)), "list::of:4");
 		Booking booking = new Booking(AMOUNT, OffsetDateTime.parse("2030-01-05T10:00+01:00"),
 				new LinkedHashSet<>(List.of("b", "a")));
 		Pair.expect("a record in a LockSpec", LockSpec.of("room", booking).key(),
@@ -70,6 +71,8 @@ class KeyChecks {
 
 		String of(Command command);
 
+		String of(List<Long> ids);
+
 	}
 
 	static class LockedKeys implements Keys {
@@ -95,6 +98,12 @@ class KeyChecks {
 		@Override
 		@DistributedLock(name = "command", key = "#command.account")
 		public String of(Command command) {
+			return LockLease.ensureCurrent().key();
+		}
+
+		@Override
+		@DistributedLock(name = "list", key = "#root.method.name + ':' + #ids[0]")
+		public String of(List<Long> ids) {
 			return LockLease.ensureCurrent().key();
 		}
 
