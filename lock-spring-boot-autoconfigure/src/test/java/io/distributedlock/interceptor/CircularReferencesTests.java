@@ -294,7 +294,7 @@ class CircularReferencesTests {
 
 		@EventListener(ContextRefreshedEvent.class)
 		@DistributedLock(name = "annotation")
-		public void refreshed() {
+		void refreshed() {
 			this.calls.add();
 		}
 
@@ -311,17 +311,17 @@ class CircularReferencesTests {
 
 		@ServiceActivator(inputChannel = "orders")
 		@DistributedLock(name = "channel", key = "#id")
-		public void fromChannel(String id) {
+		void fromChannel(String id) {
 			this.calls.add();
 		}
 
 		@KafkaListener
 		@DistributedLock(name = "topic", key = "#id")
-		public void fromTopic(String id) {
+		void fromTopic(String id) {
 		}
 
 		@KafkaListener
-		public void withoutLock(String id) {
+		void withoutLock(String id) {
 		}
 
 	}
