@@ -182,6 +182,7 @@ class RedlockLockStoreConfigurationTests {
 					redis://a,redis://u:top secret@b,redis://c  | nodes[1]' is not the URI of a Redis node.   | percent-encode
 					redis://a,http://b,redis://c                | nodes[1]' is not the URI of a Redis node.   | redis://host:port
 					redis://a,redis-sentinel://b#m,redis://c    | nodes[1]' is not the URI of a Redis node.   | redis://host:port
+					redis://a,redis://b_1:63790000,redis://c    | nodes[1]' is not the URI of a Redis node.   | redis://host:port
 					redis://a,b:6379,redis://c                  | nodes[1]' is not the URI of a Redis node.   | redis://host:port
 					""")
 	void nodesThatMakeNoQuorumAreExplained(String nodes, String problem, String action) {

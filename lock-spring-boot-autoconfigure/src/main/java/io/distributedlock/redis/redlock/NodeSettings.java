@@ -42,6 +42,7 @@ public record NodeSettings(RedisURI uri, SslOptions sslOptions, @Nullable Durati
 			String[] address = parsed.getHost().split(":", 2);
 			parsed.setHost(address[0]);
 			parsed.setPort(Integer.parseInt(address[1]));
+			Assert.isTrue(parsed.getPort() <= 65535, "The port of 'uri' is out of range");
 		}
 		return new NodeSettings(parsed, SslOptions.create(), null, null);
 	}
