@@ -22,6 +22,7 @@ import org.springframework.beans.factory.InitializingBean;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.context.PropertyPlaceholderAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -36,6 +37,8 @@ import org.springframework.integration.config.EnableIntegration;
 import org.springframework.messaging.MessageChannel;
 import org.springframework.messaging.support.GenericMessage;
 import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.config.ScheduledTaskHolder;
@@ -99,6 +102,30 @@ class CircularReferencesTests {
 			.run(CircularReferencesTests::runTasks);
 		assertThat(this.calls.locked()).containsExactly(false);
 		assertThat(warnings()).hasSize(1);
+	}
+
+	@Test
+	void warnsAtStartupIfASecondProxyReplacesTheOneWithTheLock() {
+		with(List.of(AsyncAndInjectsItself.class)).run((context) -> {
+			assertThat(warnings()).singleElement().asString().contains("WithAsyncMethod.run() WITHOUT its lock");
+			context.getBean(Work.class).run();
+			assertThat(this.calls.locked()).containsExactly(false);
+			assertThat(warnings()).hasSize(1);
+		});
+	}
+
+	@Test
+	void secondProxyThatSpringDiscardsCausesNoWarning() {
+		with(List.of(AsyncAndNeedsPartner.class, ByField.class)).run((context) -> context.getBean(Work.class).run());
+		assertThat(this.calls.locked()).containsExactly(true);
+		assertThat(warnings()).isEmpty();
+	}
+
+	@Test
+	void beanMayBeInitializedWithoutAName() {
+		Partner bean = new Partner();
+		CircularReferences check = new CircularReferences(new DefaultListableBeanFactory());
+		assertThat(check.postProcessAfterInitialization(bean, null)).isSameAs(bean);
 	}
 
 	@Test
@@ -255,6 +282,38 @@ class CircularReferencesTests {
 	}
 
 	static class PostProcessor extends ByField implements BeanPostProcessor {
+
+	}
+
+	@EnableAsync
+	static class WithAsyncMethod implements Work {
+
+		@Autowired
+		Calls calls;
+
+		@Override
+		@DistributedLock(name = "work")
+		public void run() {
+			this.calls.add();
+		}
+
+		@Async
+		void mail() {
+		}
+
+	}
+
+	static class AsyncAndInjectsItself extends WithAsyncMethod {
+
+		@Autowired
+		Work self;
+
+	}
+
+	static class AsyncAndNeedsPartner extends WithAsyncMethod {
+
+		@Autowired
+		Partner partner;
 
 	}
 
