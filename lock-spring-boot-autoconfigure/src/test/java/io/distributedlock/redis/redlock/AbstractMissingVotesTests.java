@@ -25,6 +25,22 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 abstract class AbstractMissingVotesTests extends AbstractVotesTests {
 
 	@Test
+	void firstLockTokenReachesASlowNode() {
+		this.nodes.server(2).cli("SCRIPT", "FLUSH");
+		LockTemplate locks = RedlockServers.template(this.nodes.proxiedStore(RedlockServers.patient()));
+		try {
+			LockLease lease = acquireOnAllNodes(locks);
+			this.nodes.proxy(2).freeze();
+			lease.toLockToken(Duration.ofMinutes(1));
+			this.nodes.proxy(2).pass();
+			awaitLockTokenOnAllNodes();
+		}
+		finally {
+			locks.stop();
+		}
+	}
+
+	@Test
 	void lockTokenIsNotCalledInvalidWhileTheNodeThatDecidesIsAway() {
 		LockTemplate locks = RedlockServers.template(this.nodes.proxiedStore(RedlockServers.settings()));
 		try {
