@@ -43,8 +43,7 @@ final class DisabledScheduling {
 					lock.target().method().getName()))
 			.distinct()
 			.forEach(logger::warn);
-		if (beanFactory.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, true, false).length > 0
-				|| locks.stream().noneMatch((lock) -> lock.definition().job() != null)) {
+		if (isSchedulingEnabled(beanFactory) || locks.stream().noneMatch((lock) -> lock.definition().job() != null)) {
 			return;
 		}
 		List<String> methods = types.flatMap(DisabledScheduling::scheduledMethods)
@@ -60,6 +59,10 @@ final class DisabledScheduling {
 							(methods.size() > MAX_LISTED) ? " and %d more".formatted(methods.size() - MAX_LISTED)
 									: ""));
 		}
+	}
+
+	static boolean isSchedulingEnabled(ListableBeanFactory beanFactory) {
+		return beanFactory.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, true, false).length > 0;
 	}
 
 	private static boolean isOverridden(DeclaredLock lock) {
