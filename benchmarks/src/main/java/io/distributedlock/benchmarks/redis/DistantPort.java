@@ -3,18 +3,12 @@ package io.distributedlock.benchmarks.redis;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
-
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * A port behind which a server seems to be a round trip away. As on a network, many
@@ -23,13 +17,9 @@ import org.apache.commons.logging.LogFactory;
  */
 final class DistantPort implements AutoCloseable {
 
-	private static final Log logger = LogFactory.getLog(DistantPort.class);
-
 	private static final int MAX_PACKETS = 4096;
 
-	private final ServerSocket listener = new ServerSocket(0, 1024, InetAddress.getLoopbackAddress());
-
-	private final ExecutorService threads = Executors.newCachedThreadPool();
+	private final LoopbackPort port;
 
 	private final int serverPort;
 
@@ -38,12 +28,7 @@ final class DistantPort implements AutoCloseable {
 	DistantPort(int serverPort, Duration roundTrip) throws IOException {
 		this.serverPort = serverPort;
 		this.roundTrip = roundTrip.toNanos();
-		start(() -> {
-			while (!this.listener.isClosed()) {
-				Socket client = this.listener.accept();
-				start(() -> serve(client));
-			}
-		});
+		this.port = new LoopbackPort(this::serve);
 	}
 
 	void setRoundTrip(Duration roundTrip) {
@@ -51,7 +36,7 @@ final class DistantPort implements AutoCloseable {
 	}
 
 	int port() {
-		return this.listener.getLocalPort();
+		return this.port.number();
 	}
 
 	private void serve(Socket client) throws IOException, InterruptedException {
@@ -59,12 +44,12 @@ final class DistantPort implements AutoCloseable {
 			client.setTcpNoDelay(true);
 			server.setTcpNoDelay(true);
 			BlockingQueue<Packet> travelling = new ArrayBlockingQueue<>(MAX_PACKETS);
-			start(() -> {
+			this.port.start(() -> {
 				try (server) {
 					client.getInputStream().transferTo(server.getOutputStream());
 				}
 			});
-			start(() -> read(server, travelling));
+			this.port.start(() -> read(server, travelling));
 			for (Packet packet = travelling.take(); packet.bytes.length > 0; packet = travelling.take()) {
 				while (packet.arrival - System.nanoTime() > 0) {
 					LockSupport.parkNanos(packet.arrival - System.nanoTime());
@@ -89,27 +74,9 @@ final class DistantPort implements AutoCloseable {
 		}
 	}
 
-	private void start(Transfer transfer) {
-		this.threads.execute(() -> {
-			try {
-				transfer.run();
-			}
-			catch (IOException | InterruptedException ex) {
-				logger.trace("A connection has ended", ex);
-			}
-		});
-	}
-
 	@Override
 	public void close() throws IOException {
-		this.listener.close();
-		this.threads.shutdownNow();
-	}
-
-	private interface Transfer {
-
-		void run() throws IOException, InterruptedException;
-
+		this.port.close();
 	}
 
 	private static final class Packet {

@@ -2,16 +2,10 @@ package io.distributedlock.benchmarks.redis;
 
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
-
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /**
  * A port in front of a server. It can lead new connections to another server, and
@@ -19,11 +13,7 @@ import org.apache.commons.logging.LogFactory;
  */
 final class Relay implements AutoCloseable {
 
-	private static final Log logger = LogFactory.getLog(Relay.class);
-
-	private final ServerSocket listener = new ServerSocket(0, 1024, InetAddress.getLoopbackAddress());
-
-	private final ExecutorService threads = Executors.newCachedThreadPool();
+	private final LoopbackPort port;
 
 	private volatile int target;
 
@@ -31,48 +21,33 @@ final class Relay implements AutoCloseable {
 
 	Relay(int target) throws IOException {
 		this.target = target;
-		this.threads.execute(this::accept);
+		this.port = new LoopbackPort(this::serve);
 	}
 
 	int port() {
-		return this.listener.getLocalPort();
+		return this.port.number();
 	}
 
-	void moveTo(int port) {
-		this.target = port;
+	void moveTo(int target) {
+		this.target = target;
 	}
 
 	void stallReplication() {
 		this.stalled = true;
 	}
 
-	private void accept() {
-		try {
-			while (!this.listener.isClosed()) {
-				Socket client = this.listener.accept();
-				this.threads.execute(() -> serve(client));
-			}
-		}
-		catch (IOException ex) {
-			logger.trace("The relay is closed", ex);
-		}
-	}
-
-	private void serve(Socket client) {
+	private void serve(Socket client) throws IOException {
 		try (client; Socket server = new Socket(InetAddress.getLoopbackAddress(), this.target)) {
 			AtomicBoolean replica = new AtomicBoolean();
-			this.threads.execute(() -> copy(server, client, (reply) -> !(replica.get() && this.stalled)));
+			this.port.start(() -> copy(server, client, (reply) -> !(replica.get() && this.stalled)));
 			copy(client, server, (request) -> {
 				replica.compareAndSet(false, request.contains("PSYNC"));
 				return true;
 			});
 		}
-		catch (IOException ex) {
-			logger.trace("The server is down", ex);
-		}
 	}
 
-	private static void copy(Socket from, Socket to, Predicate<String> passes) {
+	private static void copy(Socket from, Socket to, Predicate<String> passes) throws IOException {
 		byte[] buffer = new byte[16_384];
 		try (from; to) {
 			to.setTcpNoDelay(true);
@@ -83,15 +58,11 @@ final class Relay implements AutoCloseable {
 				}
 			}
 		}
-		catch (IOException ex) {
-			logger.trace("A connection has ended", ex);
-		}
 	}
 
 	@Override
 	public void close() throws IOException {
-		this.listener.close();
-		this.threads.shutdown();
+		this.port.close();
 	}
 
 }
