@@ -1,10 +1,8 @@
 package io.distributedlock.benchmarks.redis;
 
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 import io.lettuce.core.cluster.SlotHash;
@@ -15,8 +13,6 @@ import io.lettuce.core.cluster.SlotHash;
 public final class Cluster implements AutoCloseable {
 
 	private static final int SIZE = 3;
-
-	private static final long START_TIMEOUT = Duration.ofSeconds(30).toNanos();
 
 	private final ServerSettings settings;
 
@@ -39,7 +35,7 @@ public final class Cluster implements AutoCloseable {
 			while (this.masters.size() < SIZE) {
 				addMaster(this.masters.size());
 			}
-			awaitAgreement();
+			Agreement.await(() -> this.masters.stream().allMatch(RedisServer::knowsAllSlots));
 		}
 		catch (IOException | InterruptedException ex) {
 			throw new IllegalStateException("The Cluster does not start", ex);
@@ -50,19 +46,12 @@ public final class Cluster implements AutoCloseable {
 	private void addMaster(int index) throws IOException, InterruptedException {
 		RedisServer master = RedisServer.startForCluster(this.settings);
 		this.masters.add(master);
-		master.join(this.masters.get(0),
-				IntStream.range(SlotHash.SLOT_COUNT * index / SIZE, SlotHash.SLOT_COUNT * (index + 1) / SIZE)
-					.toArray());
+		master.join(this.masters.get(0), slotsOf(index));
 	}
 
-	private void awaitAgreement() throws InterruptedException {
-		long start = System.nanoTime();
-		while (!this.masters.stream().allMatch(RedisServer::knowsAllSlots)) {
-			if (System.nanoTime() - start > START_TIMEOUT) {
-				throw new IllegalStateException("The masters of the Cluster do not find each other");
-			}
-			TimeUnit.MILLISECONDS.sleep(50);
-		}
+	static int[] slotsOf(int master) {
+		return IntStream.range(SlotHash.SLOT_COUNT * master / SIZE, SlotHash.SLOT_COUNT * (master + 1) / SIZE)
+			.toArray();
 	}
 
 	@Override
