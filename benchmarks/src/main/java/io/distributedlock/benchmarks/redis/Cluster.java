@@ -1,8 +1,10 @@
 package io.distributedlock.benchmarks.redis;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 import io.lettuce.core.cluster.SlotHash;
@@ -13,6 +15,8 @@ import io.lettuce.core.cluster.SlotHash;
 public final class Cluster implements AutoCloseable {
 
 	private static final int SIZE = 3;
+
+	private static final long START_TIMEOUT = Duration.ofSeconds(30).toNanos();
 
 	private final ServerSettings settings;
 
@@ -35,7 +39,7 @@ public final class Cluster implements AutoCloseable {
 			while (this.masters.size() < SIZE) {
 				addMaster(this.masters.size());
 			}
-			Agreement.await(() -> this.masters.stream().allMatch(RedisServer::knowsAllSlots));
+			awaitAgreement();
 		}
 		catch (IOException | InterruptedException ex) {
 			throw new IllegalStateException("The Cluster does not start", ex);
@@ -46,12 +50,19 @@ public final class Cluster implements AutoCloseable {
 	private void addMaster(int index) throws IOException, InterruptedException {
 		RedisServer master = RedisServer.startForCluster(this.settings);
 		this.masters.add(master);
-		master.join(this.masters.get(0), slotsOf(index));
+		master.join(this.masters.get(0),
+				IntStream.range(SlotHash.SLOT_COUNT * index / SIZE, SlotHash.SLOT_COUNT * (index + 1) / SIZE)
+					.toArray());
 	}
 
-	static int[] slotsOf(int master) {
-		return IntStream.range(SlotHash.SLOT_COUNT * master / SIZE, SlotHash.SLOT_COUNT * (master + 1) / SIZE)
-			.toArray();
+	private void awaitAgreement() throws InterruptedException {
+		long start = System.nanoTime();
+		while (!this.masters.stream().allMatch(RedisServer::knowsAllSlots)) {
+			if (System.nanoTime() - start > START_TIMEOUT) {
+				throw new IllegalStateException("The masters of the Cluster do not find each other");
+			}
+			TimeUnit.MILLISECONDS.sleep(50);
+		}
 	}
 
 	@Override

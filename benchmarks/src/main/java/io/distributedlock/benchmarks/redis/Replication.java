@@ -6,8 +6,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 
 import io.distributedlock.benchmarks.contestant.ClientSettings;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.cluster.SlotHash;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 public final class Replication implements AutoCloseable {
 
 	private static final String HOST = "127.0.0.1";
+
+	private static final long START_TIMEOUT = Duration.ofSeconds(60).toNanos();
 
 	private static final String NODE_TIMEOUT = "cluster-node-timeout 2000";
 
@@ -76,7 +82,7 @@ public final class Replication implements AutoCloseable {
 		else {
 			add(RedisServer.startConfigured(this.nearby, "replicaof %s %d".formatted(HOST, announcedPort())));
 		}
-		Agreement.await(() -> replica().call("INFO", "replication").contains("master_link_status:up"));
+		await(() -> replica().call("INFO", "replication").contains("master_link_status:up"));
 		if (this.topology == Topology.SENTINEL) {
 			startSentinels();
 		}
@@ -98,7 +104,7 @@ public final class Replication implements AutoCloseable {
 					"sentinel failover-timeout %s 6000".formatted(name)))
 				.port());
 		}
-		Agreement.await(() -> this.servers.stream()
+		await(() -> this.servers.stream()
 			.skip(2)
 			.allMatch((sentinel) -> sentinel.call("INFO", "sentinel").contains("slaves=1,sentinels=3")));
 	}
@@ -112,16 +118,17 @@ public final class Replication implements AutoCloseable {
 		for (int i = 0; i < 3; i++) {
 			RedisServer master = this.servers.get(2 * i);
 			master.call("CLUSTER", "SET-CONFIG-EPOCH", i + 1);
-			master.join(master, Cluster.slotsOf(i));
+			master.join(master,
+					IntStream.range(SlotHash.SLOT_COUNT * i / 3, SlotHash.SLOT_COUNT * (i + 1) / 3).toArray());
 		}
 		this.servers.stream().skip(1).forEach((node) -> primary().call("CLUSTER", "MEET", HOST, node.port()));
 		for (int i = 0; i < 6; i += 2) {
 			String master = this.servers.get(i).call("CLUSTER", "MYID");
 			RedisServer replica = this.servers.get(i + 1);
-			Agreement.await(() -> "OK".equals(replica.call("CLUSTER", "REPLICATE", master)));
-			Agreement.await(() -> replica.call("INFO", "replication").contains("master_link_status:up"));
+			await(() -> "OK".equals(replica.call("CLUSTER", "REPLICATE", master)));
+			await(() -> replica.call("INFO", "replication").contains("master_link_status:up"));
 		}
-		Agreement.await(() -> this.servers.stream()
+		await(() -> this.servers.stream()
 			.allMatch((node) -> node.knowsAllSlots()
 					&& node.call("CLUSTER", "NODES").lines().filter((line) -> line.contains("slave")).count() == 3));
 	}
@@ -167,8 +174,8 @@ public final class Replication implements AutoCloseable {
 	public void failOver() throws InterruptedException {
 		switch (this.topology) {
 			case CLUSTER -> replica().call("CLUSTER", "FAILOVER");
-			case SENTINEL -> Agreement.await(
-					() -> "OK".equals(this.servers.get(2).call("SENTINEL", "FAILOVER", ClientSettings.PRIMARY_NAME)));
+			case SENTINEL ->
+				await(() -> "OK".equals(this.servers.get(2).call("SENTINEL", "FAILOVER", ClientSettings.PRIMARY_NAME)));
 			case SINGLE -> {
 				moveAddress();
 				primary().call("SLAVEOF", HOST, replica().port());
@@ -234,6 +241,23 @@ public final class Replication implements AutoCloseable {
 	public void addSlowReplica() throws IOException, InterruptedException {
 		primary().call("EVAL", "for i = 1, 2000 do redis.call('SET', 'filler' .. i, i) end return 1", 0);
 		add(RedisServer.startConfigured(this.nearby, "key-load-delay 3000")).call("SLAVEOF", HOST, announcedPort());
+	}
+
+	private static void await(BooleanSupplier condition) throws InterruptedException {
+		long start = System.nanoTime();
+		RedisException refusal = null;
+		while (System.nanoTime() - start < START_TIMEOUT) {
+			try {
+				if (condition.getAsBoolean()) {
+					return;
+				}
+			}
+			catch (RedisException ex) {
+				refusal = ex;
+			}
+			TimeUnit.MILLISECONDS.sleep(50);
+		}
+		throw new IllegalStateException("The servers do not find each other", refusal);
 	}
 
 	@Override
