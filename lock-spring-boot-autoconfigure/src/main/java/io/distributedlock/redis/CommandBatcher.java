@@ -50,7 +50,7 @@ final class CommandBatcher {
 
 	private final UnaryOperator<Throwable> failures;
 
-	private volatile boolean oneSlot;
+	private volatile boolean combining;
 
 	private final MovingSlot movingSlot;
 
@@ -77,30 +77,31 @@ final class CommandBatcher {
 	 * @param failures receives the failure of a command and returns the one for its
 	 * caller
 	 * @param executor sends commands until the I/O thread of the connection is known
-	 * @param oneSlot whether a script sees the locks of one slot only
+	 * @param combining whether different locks may share a call
 	 * @param scripts the scripts
 	 * @param movingSlot the commands to use while a slot moves
 	 * @param limits the time limits
 	 * @param nanoTime the monotonic clock
 	 */
 	CommandBatcher(Supplier<RedisClusterAsyncCommands<byte[], byte[]>> connection, UnaryOperator<Throwable> failures,
-			Executor executor, boolean oneSlot, LockScripts scripts, MovingSlot movingSlot, TimeLimits limits,
+			Executor executor, boolean combining, LockScripts scripts, MovingSlot movingSlot, TimeLimits limits,
 			LongSupplier nanoTime) {
 		this.maxCallTime = limits.reply().toNanos();
 		this.nanoTime = nanoTime;
 		this.connection = connection;
 		this.failures = failures;
 		this.queue = new CommandQueue(this::call, executor);
-		this.oneSlot = oneSlot;
+		this.combining = combining;
 		this.scripts = scripts;
 		this.movingSlot = movingSlot;
 	}
 
 	/**
-	 * Return whether a script sees the locks of one slot only.
+	 * Return whether different locks may share a script call. They may not if their keys
+	 * could lie in different slots or on different servers.
 	 */
-	boolean isOneSlot() {
-		return this.oneSlot;
+	boolean mayCombineLocks() {
+		return this.combining;
 	}
 
 	/**
@@ -108,7 +109,7 @@ final class CommandBatcher {
 	 * server.
 	 */
 	void allowBatches() {
-		this.oneSlot = false;
+		this.combining = true;
 	}
 
 	void send(LockCommand command) {
@@ -140,7 +141,7 @@ final class CommandBatcher {
 	 * @param commands the commands; in a Cluster, for locks of one slot
 	 */
 	void sendTogether(List<LockCommand> commands) {
-		if (this.oneSlot) {
+		if (!this.combining) {
 			call(commands);
 			return;
 		}
@@ -253,7 +254,7 @@ final class CommandBatcher {
 			}
 		}
 		if (failure != null && commands.size() > 1 && RedisErrors.isForDifferentSlots(failure)) {
-			this.oneSlot = true;
+			this.combining = false;
 			commands.forEach((command) -> call(List.of(command)));
 		}
 		else if (failure != null) {

@@ -316,7 +316,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 	@Override
 	public CompletionStage<Boolean> keepAfterUse(LeaseRequest request, LeaseRequest useKey) {
 		RedisSession current = session();
-		if (current.batcher().isOneSlot()) {
+		if (!current.batcher().mayCombineLocks()) {
 			return keep(request);
 		}
 		byte[][] keys = ObjectUtils.addObjectToArray(this.keys.all(request.key()), this.keys.lock(useKey.key()));
@@ -451,7 +451,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		CommandBatcher batcher = new CommandBatcher(() -> connection.connected().commands(), (failure) -> {
 			factory.suspectFailover();
 			return connection.failed(failure);
-		}, firstSender, true, this.scripts, this.movingSlot, limits, System::nanoTime);
+		}, firstSender, false, this.scripts, this.movingSlot, limits, System::nanoTime);
 		ReplicationGuard guard = guard(factory, batcher, limits);
 		ServerChecks checks = new ServerChecks(() -> connection.connected().commands(), this.keys, limits);
 		hints.requirePublishing(() -> checks.publish(channel));
@@ -488,7 +488,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		return connected.thenCompose((ignored) -> selfTest(instance))
 			.thenCompose((ignored) -> batched)
 			// A server that allows batches has shown that it has all keys
-			.thenCompose((ignored) -> (batcher.isOneSlot() && !this.cluster) ? checks.warnOfOtherNodes()
+			.thenCompose((ignored) -> (!batcher.mayCombineLocks() && !this.cluster) ? checks.warnOfOtherNodes()
 					: CompletableFuture.completedStage(null))
 			.exceptionallyCompose(checks::withVersion);
 	}
@@ -499,7 +499,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 			return null;
 		}
 		ReplicationGuard guard = new ReplicationGuard(factory::connectSeparately, this.replicas, limits, all,
-				() -> all && !batcher.isOneSlot());
+				() -> all && batcher.mayCombineLocks());
 		factory.whenConnected(guard::connected);
 		return guard;
 	}

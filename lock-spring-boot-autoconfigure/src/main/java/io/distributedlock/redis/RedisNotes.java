@@ -29,9 +29,8 @@ final class RedisNotes implements NoteStore {
 
 	@Override
 	public CompletionStage<?> write(Map<String, Note> notes, Duration ttl) {
-		return this.session.get().batcher().isOneSlot()
-				? Futures.collect(notes.entrySet().stream().map((note) -> writeTogether(Map.ofEntries(note), ttl)))
-				: writeTogether(notes, ttl);
+		return this.session.get().batcher().mayCombineLocks() ? writeTogether(notes, ttl)
+				: Futures.collect(notes.entrySet().stream().map((note) -> writeTogether(Map.ofEntries(note), ttl)));
 	}
 
 	private CompletionStage<Long> writeTogether(Map<String, Note> notes, Duration ttl) {

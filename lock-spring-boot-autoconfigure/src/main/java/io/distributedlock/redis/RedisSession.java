@@ -45,7 +45,7 @@ record RedisSession(LockConnectionFactory factory, LockConnection<RedisServers> 
 	 */
 	<T> CompletionStage<List<T>> inEachSlot(List<LeaseRequest> requests,
 			Function<List<LeaseRequest>, CompletionStage<List<T>>> send, Function<LockStoreException, T> withoutReply) {
-		if (this.batcher.isOneSlot()) {
+		if (!this.batcher.mayCombineLocks()) {
 			return this.slots.ask(requests, send, withoutReply);
 		}
 		return send.apply(requests)

@@ -49,7 +49,7 @@ class CommandBatcherTests {
 	private final RedisClusterAsyncCommands<byte[], byte[]> connection = connection(this::answer);
 
 	private final CommandBatcher commands = new CommandBatcher(() -> this.connection, (failure) -> failure,
-			Runnable::run, false, LockScripts.of("lock:grants:", Duration.ofMinutes(1), 64),
+			Runnable::run, true, LockScripts.of("lock:grants:", Duration.ofMinutes(1), 64),
 			new MovingSlot(Duration.ofMinutes(1), 64), TimeLimits.DEFAULT, this.time::get);
 
 	@Test
