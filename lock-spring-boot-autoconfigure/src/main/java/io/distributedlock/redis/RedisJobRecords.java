@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.JobScripts;
 import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.store.JobRecordStore;
@@ -39,9 +38,9 @@ final class RedisJobRecords implements JobRecordStore {
 					JobScripts.arguments(owner, version, text, ttl));
 		// Wait for the replicas by confirming the lock. That writes the lock after the
 		// record, so a replica that confirms it has the record, too.
-		return written.thenCompose((held) -> (held && guard != null) ? guard
-			.confirm(new LockCommand(Action.TRY, this.keys, new LeaseRequest(key, owner, Duration.ofMillis(1))))
-			.thenApply((confirmed) -> true) : written);
+		return written.thenCompose((held) -> (held && guard != null)
+				? guard.confirm(new LeaseRequest(key, owner, Duration.ofMillis(1))).thenApply((confirmed) -> true)
+				: written);
 	}
 
 }

@@ -227,7 +227,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 				// An earlier attempt may have written this mark without reaching the
 				// replicas, so they must confirm it now
 				LeaseRequest earlier = new LeaseRequest(request.key(), busy.holder(), request.ttl());
-				return guard.confirm(new LockCommand(Action.TRY, this.keys, earlier)).thenApply((confirmed) -> reply);
+				return guard.confirm(earlier).thenApply((confirmed) -> reply);
 			}
 			return guard.check(reply, command);
 		});
@@ -336,9 +336,10 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 				(Long reply) -> reply == 1, new byte[][] { this.keys.lock(request.key()) },
 				LockCommand.bytes(request.owner()), LockCommand.millis(request.ttl()), LockCommand.bytes(successor));
 		ReplicationGuard guard = current.guard();
-		return transferred.thenCompose((held) -> (held && guard != null) ? guard
-			.confirm(new LockCommand(Action.TRY, this.keys, new LeaseRequest(request.key(), successor, request.ttl())))
-			.thenApply((confirmed) -> true) : transferred);
+		return transferred.thenCompose((held) -> (held && guard != null)
+				? guard.confirm(new LeaseRequest(request.key(), successor, request.ttl()))
+					.thenApply((confirmed) -> true)
+				: transferred);
 	}
 
 	@Override
@@ -437,13 +438,24 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 
 	@Override
 	public CompletionStage<Void> start(String instance, StoreListener listener) {
+		String channel = this.channels + instance;
+		RedisSession started = connect(channel, listener);
+		prepareReconnections(started, listener);
+		this.session = started;
+		return runStartupChecks(started, instance);
+	}
+
+	/**
+	 * Begin to connect.
+	 * @param channel the channel of the messages for this instance
+	 */
+	private RedisSession connect(String channel, StoreListener listener) {
 		TimeLimits limits = new TimeLimits(listener.responseTimeout());
 		LockConnectionFactory factory = new LockConnectionFactory(this.connection, limits);
 		factory.afterPropertiesSet();
 		factory.start();
 		LockConnection<RedisServers> connection = new LockConnection<>(factory::connect, factory::disconnect,
 				factory::reconnectFailure, !this.connection.client().isUseSsl());
-		String channel = this.channels + instance;
 		HintSubscription hints = new HintSubscription("Redis", factory::connectPubSub, channel, listener);
 		// Not a pool of Lettuce, whose threads would inherit the first caller's class
 		// loader
@@ -456,9 +468,38 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		ServerChecks checks = new ServerChecks(() -> connection.connected().commands(), this.keys, limits);
 		hints.requirePublishing(() -> checks.publish(channel));
 		hints.retryFailedAttempts();
+		HintCheck hintCheck = this.cluster ? null
+				: new HintCheck(hints, () -> checks.isHeard(channel), System::nanoTime);
+		return new RedisSession(factory, connection, batcher, new ClusterSlots(this.keys, this.cluster), hints,
+				hintCheck, checks, guard);
+	}
+
+	private @Nullable ReplicationGuard guard(LockConnectionFactory factory, CommandBatcher batcher, TimeLimits limits) {
+		if (!this.waitForReplicas && this.replicas.count() == 0) {
+			return null;
+		}
+		LockConnection<RedisServers> connection = ReplicationGuard.connect(factory::connectSeparately);
+		FixedReplicas minimum = new FixedReplicas(this.replicas);
+		Duration timeout = this.replicas.timeout();
+		if (!this.waitForReplicas) {
+			return new ReplicationGuard(connection, minimum, this.keys, timeout, limits, () -> false);
+		}
+		ReplicaWatch watch = new ReplicaWatch(connection::connected, minimum, limits);
+		factory.whenConnected(watch::expire);
+		return new ReplicationGuard(connection, watch, this.keys, timeout, limits, batcher::mayCombineLocks);
+	}
+
+	/**
+	 * Set what happens when a connection is lost, is back, or leads to a former primary.
+	 */
+	private void prepareReconnections(RedisSession current, StoreListener listener) {
+		LockConnectionFactory factory = current.factory();
+		HintSubscription hints = current.hints();
+		HintCheck hintCheck = current.hintCheck();
+		ReplicationGuard guard = current.guard();
 		LockStoreUnavailableException replaced = new LockStoreUnavailableException("The connection was replaced", null);
-		connection.whenReplaced(() -> {
-			batcher.abandonCalls(replaced);
+		current.connection().whenReplaced(() -> {
+			current.batcher().abandonCalls(replaced);
 			this.recent.repeat();
 		}, () -> {
 			hints.openAgain();
@@ -469,19 +510,25 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 				guard.reconnect(replaced, factory.watchesPrimary());
 			}
 		});
-		factory.whenPrimaryChanged(() -> connection.replace(replaced));
+		factory.whenPrimaryChanged(() -> current.connection().replace(replaced));
 		factory.whenLost(hints::verify);
-		HintCheck hintCheck = this.cluster ? null
-				: new HintCheck(hints, () -> checks.isHeard(channel), System::nanoTime);
 		factory.whenConnected((hintCheck != null) ? hintCheck::connected : hints::verify);
 		if (guard != null && !this.cluster) {
 			factory.whenLost(guard::suspectSwitch);
 		}
-		this.session = new RedisSession(factory, connection, batcher, new ClusterSlots(this.keys, this.cluster), hints,
-				hintCheck, checks, guard);
+	}
+
+	/**
+	 * Wait for the connections, and find out what the server allows.
+	 */
+	private CompletionStage<Void> runStartupChecks(RedisSession current, String instance) {
+		ReplicationGuard guard = current.guard();
+		CommandBatcher batcher = current.batcher();
+		ServerChecks checks = current.checks();
 		CompletionStage<Void> guarded = (guard != null) ? guard.start() : CompletableFuture.completedStage(null);
-		CompletionStage<Void> connected = connection.firstAttempt().thenCompose((ignored) -> guarded);
-		CompletionStage<Void> batched = connection.firstAttempt()
+		CompletionStage<Void> connected = current.connection().firstAttempt().thenCompose((ignored) -> guarded);
+		CompletionStage<Void> batched = current.connection()
+			.firstAttempt()
 			.exceptionally((failure) -> null)
 			.thenCompose((ignored) -> (this.batching && !this.cluster)
 					? checks.whenBatchesAreSafe(batcher::allowBatches) : CompletableFuture.completedStage(null));
@@ -491,17 +538,6 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 			.thenCompose((ignored) -> (!batcher.mayCombineLocks() && !this.cluster) ? checks.warnOfOtherNodes()
 					: CompletableFuture.completedStage(null))
 			.exceptionallyCompose(checks::withVersion);
-	}
-
-	private @Nullable ReplicationGuard guard(LockConnectionFactory factory, CommandBatcher batcher, TimeLimits limits) {
-		boolean all = this.waitForReplicas;
-		if (!all && this.replicas.count() == 0) {
-			return null;
-		}
-		ReplicationGuard guard = new ReplicationGuard(factory::connectSeparately, this.replicas, limits, all,
-				() -> all && batcher.mayCombineLocks());
-		factory.whenConnected(guard::connected);
-		return guard;
 	}
 
 	/**

@@ -19,12 +19,12 @@ import io.distributedlock.redis.internal.TimeLimits;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 
 /**
- * Keeps the {@link KnownReplicas} of each primary up to date for the
- * {@link ReplicationGuard}. It also asks while no lock is acquired, because Redis does
- * not tell when a replica has left. An idle instance would otherwise miss a promotion, or
- * wait for a replica that left long ago.
+ * Requires all replicas that a primary has, for {@code wait-for-replicas}, and keeps the
+ * {@link KnownReplicas} of each primary up to date. It also asks while no lock is
+ * acquired, because Redis does not tell when a replica has left. An idle instance would
+ * otherwise miss a promotion, or wait for a replica that left long ago.
  */
-final class ReplicaWatch {
+final class ReplicaWatch implements ReplicaPolicy {
 
 	static final String PROPERTY = "distributed-lock.redis.wait-for-replicas";
 
@@ -36,11 +36,20 @@ final class ReplicaWatch {
 	 */
 	private static final long FRESH = Duration.ofMillis(100).toNanos();
 
+	/**
+	 * The longest {@code WAIT} while a replica is missing. Such a {@code WAIT} runs to
+	 * its timeout, and so delays the callers beyond the moment at which the replica stops
+	 * counting.
+	 */
+	private static final long SHORT_WAIT_MILLIS = 100;
+
 	private final ConcurrentMap<String, Primary> primaries = new ConcurrentHashMap<>();
 
 	private final Sweep polling = new Sweep(LockTimer.SHARED, System::nanoTime, this::pollUnlessStopped);
 
 	private final Supplier<RedisServers> connection;
+
+	private final FixedReplicas minimum;
 
 	private final TimeLimits limits;
 
@@ -52,8 +61,9 @@ final class ReplicaWatch {
 	 * Create a watch.
 	 * @param connection returns the guard's connection, or throws if there is none
 	 */
-	ReplicaWatch(Supplier<RedisServers> connection, TimeLimits limits) {
+	ReplicaWatch(Supplier<RedisServers> connection, FixedReplicas minimum, TimeLimits limits) {
 		this.connection = connection;
+		this.minimum = minimum;
 		this.limits = limits;
 	}
 
@@ -63,10 +73,11 @@ final class ReplicaWatch {
 	 * it completes when that replica no longer counts, so that the first callers are not
 	 * refused
 	 */
-	CompletionStage<Void> start() {
+	@Override
+	public CompletionStage<Void> start() {
 		this.polling.by(System.nanoTime() + INTERVAL);
 		return poll().thenCompose((ignored) -> {
-			if (this.primaries.keySet().stream().noneMatch(this::missesReplica)) {
+			if (this.primaries.values().stream().noneMatch((primary) -> primary.replicas.missesReplica())) {
 				return CompletableFuture.completedStage(null);
 			}
 			return CompletableFuture.runAsync(this::expire, LockTimer.SHARED.after(KnownReplicas.GRACE.toNanos()))
@@ -74,7 +85,8 @@ final class ReplicaWatch {
 		});
 	}
 
-	void stop() {
+	@Override
+	public void stop() {
 		this.stopped = true;
 	}
 
@@ -85,30 +97,40 @@ final class ReplicaWatch {
 		this.primaries.values().forEach((primary) -> primary.freshUntil = System.nanoTime());
 	}
 
-	/**
-	 * Return how many replicas of a server must confirm a lock.
-	 */
-	int count(String server) {
-		return primary(server).replicas.count();
+	@Override
+	public CompletionStage<WaitResult> await(String server, RedisClusterAsyncCommands<byte[], byte[]> commands,
+			long millis) {
+		Primary primary = primary(server);
+		int asked = needed(primary);
+		long timeout = primary.replicas.missesReplica() ? Math.min(millis, SHORT_WAIT_MILLIS) : millis;
+		return update(primary, commands).thenCombine(nameSetting("WAIT", commands.waitForReplication(asked, timeout)),
+				(updated, confirmed) -> new WaitResult(asked, timeout, confirmed, needed(primary)));
 	}
 
-	/**
-	 * Return whether a replica of a server counts although it has left.
-	 */
-	boolean missesReplica(String server) {
-		return primary(server).replicas.missesReplica();
+	private int needed(Primary primary) {
+		return Math.max(this.minimum.required().count(), primary.replicas.count());
+	}
+
+	@Override
+	public String explain(String server, WaitResult result) {
+		if (result.needed() == this.minimum.required().count()) {
+			return this.minimum.explain(server, result);
+		}
+		return "%d of %d replica(s) %s, and '%s' requires all. ".formatted(result.confirmed(), result.needed(),
+				this.minimum.hadTheLockInTime(), PROPERTY)
+				+ "A replica counts for %d s after it has left. If one hangs, stop it, or it counts until Redis's 'repl-timeout'"
+					.formatted(KnownReplicas.GRACE.toSeconds());
 	}
 
 	/**
 	 * Ask a server for its replicas, unless it has just replied.
 	 * @return a stage that fails if the server does not tell
 	 */
-	CompletionStage<Void> update(String server, RedisClusterAsyncCommands<byte[], byte[]> commands) {
-		Primary primary = primary(server);
+	private CompletionStage<Void> update(Primary primary, RedisClusterAsyncCommands<byte[], byte[]> commands) {
 		if (System.nanoTime() - primary.freshUntil < 0) {
 			return CompletableFuture.completedStage(null);
 		}
-		return explain("INFO", commands.info("replication")).thenAccept((info) -> {
+		return nameSetting("INFO", commands.info("replication")).thenAccept((info) -> {
 			long now = System.nanoTime();
 			primary.replicas.update(info, now);
 			primary.freshUntil = now + FRESH;
@@ -118,7 +140,7 @@ final class ReplicaWatch {
 	/**
 	 * Name the setting in the error reply to a command that only this setting sends.
 	 */
-	static <T> CompletionStage<T> explain(String command, CompletionStage<T> reply) {
+	private static <T> CompletionStage<T> nameSetting(String command, CompletionStage<T> reply) {
 		return reply.exceptionallyCompose((failure) -> {
 			Throwable cause = Futures.unwrap(failure);
 			if (!RedisErrors.isReply(cause) || RedisErrors.isReadOnly(cause)) {
@@ -165,7 +187,7 @@ final class ReplicaWatch {
 			return CompletableFuture.completedStage(null);
 		}
 		CompletableFuture<Void> replied = Futures
-			.attempt(() -> servers.commands(id).thenCompose((commands) -> update(id, commands)));
+			.attempt(() -> servers.commands(id).thenCompose((commands) -> update(primary(id), commands)));
 		return replied.whenComplete((ignored, failure) -> polled.set(false));
 	}
 

@@ -22,25 +22,24 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.PrintableLog;
+import io.distributedlock.redis.LockCommand.Action;
 import io.distributedlock.redis.internal.RedisErrors;
+import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.redis.internal.TimeLimits;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.AcquireReply.Granted;
+import io.distributedlock.store.LeaseRequest;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Refuses a granted lock unless enough replicas have it, so that the lock survives when
- * one of them is promoted.
+ * one of them is promoted. A {@link ReplicaPolicy} decides how many are enough.
  * <p>
  * The guard asks with the Redis command {@code WAIT}, which blocks its connection, so the
  * guard has a connection of its own. {@code WAIT} covers only the writes of that
  * connection. The guard therefore first renews each granted lock on it: a replica that
  * has the renewal also has the earlier grant. Each server gets one {@code WAIT} at a
  * time, and locks that are granted meanwhile share the next one.
- * <p>
- * The number of replicas is fixed, or a {@link ReplicaWatch} raises it to those that the
- * primary has.
  */
 final class ReplicationGuard {
 
@@ -54,114 +53,109 @@ final class ReplicationGuard {
 	private static final long MAX_WAIT_MILLIS = 500;
 
 	/**
-	 * The same while a replica counts that has left. Locks go on only with a {@code WAIT}
-	 * that is sent after it has stopped counting, and callers have little time by then.
+	 * A connection that has had a request within this time needs no ping.
 	 */
-	private static final long SHORT_WAIT_MILLIS = 100;
-
-	/**
-	 * How long after a request the connection is taken to be alive.
-	 */
-	private static final long FRESH = Duration.ofMillis(100).toNanos();
+	private static final long PING_AFTER = Duration.ofMillis(100).toNanos();
 
 	private final LockConnection<RedisServers> connection;
 
-	private final RequiredReplicas required;
+	private final ReplicaPolicy policy;
+
+	private final RedisKeys keys;
+
+	private final Duration timeout;
 
 	private final TimeLimits limits;
 
-	private final @Nullable ReplicaWatch watch;
+	private final BooleanSupplier combining;
 
-	private final BooleanSupplier batching;
-
-	private final ConcurrentMap<String, Backlog> byServer = new ConcurrentHashMap<>();
-
-	private final AtomicBoolean mayBeLeftBehind = new AtomicBoolean();
+	private final ConcurrentMap<String, ServerQueue> queues = new ConcurrentHashMap<>();
 
 	/**
-	 * Create a guard that begins to connect.
-	 * @param connector makes a separate connection
-	 * @param all whether all replicas that the primary has are required, too
-	 * @param batching tells whether different locks may share a script call
+	 * Whether the connection for acquisitions may have moved to another server than that
+	 * of the guard.
 	 */
-	ReplicationGuard(Supplier<RedisServers> connector, RequiredReplicas required, TimeLimits limits, boolean all,
-			BooleanSupplier batching) {
-		this.batching = batching;
+	private final AtomicBoolean serversMayDiffer = new AtomicBoolean();
+
+	/**
+	 * Create a guard.
+	 * @param connection its own {@link #connect connection}
+	 * @param timeout how long to wait for replicas
+	 * @param combining tells whether different locks may share a script call
+	 */
+	ReplicationGuard(LockConnection<RedisServers> connection, ReplicaPolicy policy, RedisKeys keys, Duration timeout,
+			TimeLimits limits, BooleanSupplier combining) {
+		this.connection = connection;
+		this.policy = policy;
+		this.keys = keys;
+		this.timeout = timeout;
 		this.limits = limits;
-		this.required = required;
-		this.connection = new LockConnection<>(connector, (replaced) -> {
+		this.combining = combining;
+	}
+
+	/**
+	 * Begin to make the connection for a guard.
+	 * @param connector makes a separate connection
+	 */
+	static LockConnection<RedisServers> connect(Supplier<RedisServers> connector) {
+		return new LockConnection<>(connector, (replaced) -> {
 			if (replaced != null) {
 				replaced.disconnect();
 			}
 		}, () -> null, false);
-		this.watch = all ? new ReplicaWatch(this.connection::connected, limits) : null;
 	}
 
 	/**
-	 * Connect again, as the locks are on another server.
-	 * @param named whether both connections go to a server that they are told. An earlier
-	 * loss then calls for no further reconnection, which would fail the confirmations
-	 * that are under way
-	 */
-	void reconnect(Throwable reason, boolean named) {
-		if (named) {
-			this.mayBeLeftBehind.set(false);
-		}
-		this.connection.replace(reason);
-	}
-
-	/**
-	 * Note that a connection was lost, so that the guard reconnects when it next misses a
-	 * lock. If the connection for acquisitions comes back to another server behind the
-	 * same address, that of the guard stays on a server that lacks new locks.
-	 */
-	void suspectSwitch() {
-		this.mayBeLeftBehind.set(true);
-	}
-
-	/**
-	 * Begin to watch the replicas, if their number is not fixed.
+	 * Start the policy.
 	 * @return a stage that completes when locks can be confirmed, or fails if the first
 	 * attempt to connect does
 	 */
 	CompletionStage<Void> start() {
 		CompletionStage<Void> connected = this.connection.firstAttempt();
-		ReplicaWatch replicas = this.watch;
-		if (replicas == null) {
-			return connected;
-		}
 		return connected.exceptionally((failure) -> null)
-			.thenCompose((ignored) -> replicas.start())
+			.thenCompose((ignored) -> this.policy.start())
 			.thenCompose((ignored) -> connected);
 	}
 
 	void stop() {
-		if (this.watch != null) {
-			this.watch.stop();
-		}
+		this.policy.stop();
 	}
 
 	/**
-	 * Note that a connection was made, which may lead to a server with other replicas.
+	 * Replace the guard's connection, because that for acquisitions was replaced.
+	 * @param sameServer whether both are sure to reach the same server, as they are with
+	 * a {@link PrimaryWatch}. The guard then forgets a {@link #suspectSwitch suspicion},
+	 * because a needless reconnection would fail the confirmations that are under way
 	 */
-	void connected() {
-		if (this.watch != null) {
-			this.watch.expire();
+	void reconnect(Throwable reason, boolean sameServer) {
+		if (sameServer) {
+			this.serversMayDiffer.set(false);
 		}
+		this.connection.replace(reason);
+	}
+
+	/**
+	 * Note that a connection was lost. The connection for acquisitions may come back to
+	 * another server behind the same address, while that of the guard stays on the former
+	 * one. So the guard reconnects the next time that it does not find a lock.
+	 */
+	void suspectSwitch() {
+		this.serversMayDiffer.set(true);
 	}
 
 	/**
 	 * Ping the server of a lock that is being acquired, unless it was asked just before.
-	 * A load balancer may have forgotten both this connection and that for acquisitions.
-	 * Callers that do not wait have no time to discover one after the other.
+	 * A load balancer may have dropped both idle connections, that for acquisitions and
+	 * that of the guard. A caller without a wait time has no time to replace one after
+	 * the other.
 	 */
 	void verifyConnection(LockCommand command) {
 		try {
-			Backlog backlog = backlog(command);
+			ServerQueue queue = queueFor(command);
 			long now = System.nanoTime();
-			if (now - backlog.askedAt().get() > FRESH) {
-				backlog.askedAt().set(now);
-				commands(backlog).thenCompose(RedisClusterAsyncCommands::ping);
+			if (now - queue.askedAt().get() > PING_AFTER) {
+				queue.askedAt().set(now);
+				commands(queue).thenCompose(RedisClusterAsyncCommands::ping);
 			}
 		}
 		catch (LockStoreException ex) {
@@ -185,28 +179,35 @@ final class ReplicationGuard {
 	}
 
 	/**
-	 * Wait until enough replicas have a lock.
-	 * @return a stage that fails if they do not, or if the owner has lost the lock
+	 * Wait until enough replicas have a lock, and all that its server has written before.
+	 * @param lease the lease, whose time to live starts anew unless that would shorten it
+	 * @return a stage that fails if too few replicas have the lock in time, or if the
+	 * owner has lost it
 	 */
-	CompletionStage<Void> confirm(LockCommand command) {
-		Backlog backlog = backlog(command);
+	CompletionStage<Void> confirm(LeaseRequest lease) {
+		// The command is never sent. It supplies the keys and arguments of the renewal
+		return confirm(new LockCommand(Action.TRY, this.keys, lease));
+	}
+
+	private CompletionStage<Void> confirm(LockCommand command) {
+		ServerQueue queue = queueFor(command);
 		Grant grant = new Grant(command, new CompletableFuture<>());
-		backlog.grants().add(grant);
-		askIfIdle(backlog);
+		queue.grants().add(grant);
+		askIfIdle(queue);
 		return grant.confirmed();
 	}
 
-	private Backlog backlog(LockCommand command) {
+	private ServerQueue queueFor(LockCommand command) {
 		String server = this.connection.connected().idOf(command.lock());
 		if (server == null) {
 			throw new LockStoreUnavailableException("no node of the Cluster is known to have the lock", null);
 		}
-		return this.byServer.computeIfAbsent(server, (id) -> new Backlog(id, new ConcurrentLinkedQueue<>(),
+		return this.queues.computeIfAbsent(server, (id) -> new ServerQueue(id, new ConcurrentLinkedQueue<>(),
 				new AtomicBoolean(), new AtomicLong(System.nanoTime())));
 	}
 
-	private CompletionStage<RedisClusterAsyncCommands<byte[], byte[]>> commands(Backlog backlog) {
-		return CompletableFuture.completedStage(backlog.server())
+	private CompletionStage<RedisClusterAsyncCommands<byte[], byte[]>> commands(ServerQueue queue) {
+		return CompletableFuture.completedStage(queue.server())
 			.thenCompose((server) -> this.connection.connected().commands(server));
 	}
 
@@ -214,80 +215,58 @@ final class ReplicationGuard {
 	 * Ask for all waiting grants, unless a request is under way. Its end calls this
 	 * method again.
 	 */
-	private void askIfIdle(Backlog backlog) {
-		while (!backlog.grants().isEmpty() && backlog.asking().compareAndSet(false, true)) {
-			List<Grant> grants = nextBatch(backlog);
+	private void askIfIdle(ServerQueue queue) {
+		while (!queue.grants().isEmpty() && queue.asking().compareAndSet(false, true)) {
+			List<Grant> grants = nextBatch(queue);
 			CompletionStage<Void> replied = LockTimer.SHARED.limit(
-					ask(backlog, grants, this.required.timeout().toMillis()).toCompletableFuture(),
-					this.required.timeout().plus(this.limits.reply()).toNanos());
+					ask(queue, grants, this.timeout.toMillis()).toCompletableFuture(),
+					this.timeout.plus(this.limits.reply()).toNanos());
 			replied.whenComplete((ignored, failure) -> {
-				backlog.asking().set(false);
+				queue.asking().set(false);
 				if (failure != null) {
 					grants.forEach((grant) -> grant.confirmed().completeExceptionally(translate(failure)));
 				}
-				askIfIdle(backlog);
+				askIfIdle(queue);
 			});
 		}
 	}
 
-	private static List<Grant> nextBatch(Backlog backlog) {
+	private static List<Grant> nextBatch(ServerQueue queue) {
 		List<Grant> grants = new ArrayList<>();
-		Grant grant = backlog.grants().poll();
+		Grant grant = queue.grants().poll();
 		while (grant != null) {
 			grants.add(grant);
-			grant = (grants.size() < MAX_GRANTS) ? backlog.grants().poll() : null;
+			grant = (grants.size() < MAX_GRANTS) ? queue.grants().poll() : null;
 		}
 		return grants;
 	}
 
 	/**
-	 * Wait for the replicas for some time. Each {@code WAIT} has its own renewals, as it
-	 * may be sent over a new connection.
+	 * Wait for the replicas for some time, with one {@code WAIT} or several. Each has its
+	 * own renewals, because it may be sent over a new connection.
 	 */
-	private CompletionStage<Void> ask(Backlog backlog, List<Grant> grants, long millis) {
+	private CompletionStage<Void> ask(ServerQueue queue, List<Grant> grants, long millis) {
 		long start = System.nanoTime();
-		backlog.askedAt().set(start);
-		return commands(backlog).thenCompose((commands) -> {
-			int asked = needed(backlog);
-			long longest = (this.watch != null && this.watch.missesReplica(backlog.server())) ? SHORT_WAIT_MILLIS
-					: MAX_WAIT_MILLIS;
+		queue.askedAt().set(start);
+		return commands(queue).thenCompose((commands) -> {
 			List<CompletionStage<Long>> renewals = ConfirmingWrites.send(commands,
-					grants.stream().map(Grant::command).toList(), this.batching.getAsBoolean());
-			return awaitReplicas(backlog, commands, asked, Math.min(millis, longest)).thenCompose((replicas) -> {
-				int needed = needed(backlog);
-				long waited = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
-				// The WAIT did not wait for a replica that has only now become known
-				long left = (needed > asked) ? Math.max(1, millis - waited) : millis - Math.max(longest, waited);
-				if (replicas < needed && left > 0) {
-					return ask(backlog, grants, left);
-				}
-				for (int i = 0; i < grants.size(); i++) {
-					decide(grants.get(i).confirmed(), renewals.get(i), replicas, needed);
-				}
-				return CompletableFuture.<Void>completedStage(null);
-			});
+					grants.stream().map(Grant::command).toList(), this.combining.getAsBoolean());
+			return this.policy.await(queue.server(), commands, Math.min(millis, MAX_WAIT_MILLIS))
+				.thenCompose((result) -> {
+					long left = result.millisToRetry(millis, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start));
+					if (left > 0) {
+						return ask(queue, grants, left);
+					}
+					for (int i = 0; i < grants.size(); i++) {
+						decide(grants.get(i).confirmed(), renewals.get(i), queue.server(), result);
+					}
+					return CompletableFuture.<Void>completedStage(null);
+				});
 		});
 	}
 
-	private int needed(Backlog backlog) {
-		return Math.max(this.required.count(), (this.watch != null) ? this.watch.count(backlog.server()) : 0);
-	}
-
-	/**
-	 * Return how many replicas have all writes of the connection. The watch is up to date
-	 * by then.
-	 */
-	private CompletionStage<Long> awaitReplicas(Backlog backlog, RedisClusterAsyncCommands<byte[], byte[]> commands,
-			int count, long millis) {
-		if (this.watch == null) {
-			return commands.waitForReplication(count, millis);
-		}
-		return this.watch.update(backlog.server(), commands)
-			.thenCombine(ReplicaWatch.explain("WAIT", commands.waitForReplication(count, millis)),
-					(updated, replicas) -> replicas);
-	}
-
-	private void decide(CompletableFuture<Void> confirmed, CompletionStage<Long> renewal, long replicas, int needed) {
+	private void decide(CompletableFuture<Void> confirmed, CompletionStage<Long> renewal, String server,
+			WaitResult result) {
 		renewal.whenComplete((held, failure) -> {
 			if (failure != null) {
 				confirmed.completeExceptionally(failure);
@@ -295,32 +274,20 @@ final class ReplicationGuard {
 			else if (held == 0) {
 				LockStoreException lost = new LockStoreUnavailableException(
 						"the lock was lost before it was known whether replicas have it", null);
-				if (this.mayBeLeftBehind.getAndSet(false)) {
+				if (this.serversMayDiffer.getAndSet(false)) {
 					this.connection.replace(new LockStoreUnavailableException(
 							"the connection that waits for replicas is being replaced", null));
 				}
 				confirmed.completeExceptionally(lost);
 			}
-			else if (replicas < needed) {
-				confirmed.completeExceptionally(new LockNotReplicatedException(tooFew(replicas, needed), null));
+			else if (!result.isEnough()) {
+				confirmed
+					.completeExceptionally(new LockNotReplicatedException(this.policy.explain(server, result), null));
 			}
 			else {
 				confirmed.complete(null);
 			}
 		});
-	}
-
-	private String tooFew(long replicas, int needed) {
-		String within = "had the lock within %d ms ('distributed-lock.redis.replication-timeout')"
-			.formatted(this.required.timeout().toMillis());
-		if (needed == this.required.count()) {
-			return "%d replica(s) %s, and 'distributed-lock.redis.min-replicas' is %d".formatted(replicas, within,
-					needed);
-		}
-		return "%d of %d replica(s) %s, and '%s' requires all. ".formatted(replicas, needed, within,
-				ReplicaWatch.PROPERTY)
-				+ "A replica counts for %d s after it has left. If one hangs, stop it, or it counts until Redis's 'repl-timeout'"
-					.formatted(KnownReplicas.GRACE.toSeconds());
 	}
 
 	private static Throwable translate(Throwable failure) {
@@ -335,9 +302,12 @@ final class ReplicationGuard {
 	}
 
 	/**
-	 * The grants of one server that need the next {@code WAIT}.
+	 * The grants of one server that wait for its next {@code WAIT}.
+	 *
+	 * @param asking whether a {@code WAIT} is under way
+	 * @param askedAt when the server got its last request
 	 */
-	private record Backlog(String server, Queue<Grant> grants, AtomicBoolean asking, AtomicLong askedAt) {
+	private record ServerQueue(String server, Queue<Grant> grants, AtomicBoolean asking, AtomicLong askedAt) {
 
 	}
 

@@ -326,19 +326,19 @@ class ReplicationIntegrationTests {
 	@Test
 	void confirmationRenewsOnlyTheLockOfItsOwner() {
 		LeaseRequest request = new LeaseRequest("k", "guarded@host/1:a#1", Duration.ofSeconds(20));
-		LockCommand command = new LockCommand(LockCommand.Action.TRY, new RedisKeys("lock:"), request);
 		RedisClient client = RedisClient
 			.create(RedisURI.create(this.redis.master().host(), this.redis.master().port()));
 		try {
 			RedisServers master = new RedisServers(client.connect(ByteArrayCodec.INSTANCE));
-			ReplicationGuard guard = new ReplicationGuard(() -> master, PATIENT_ONE, TimeLimits.DEFAULT, false,
+			ReplicationGuard guard = new ReplicationGuard(ReplicationGuard.connect(() -> master),
+					new FixedReplicas(PATIENT_ONE), new RedisKeys("lock:"), PATIENT_ONE.timeout(), TimeLimits.DEFAULT,
 					() -> false);
 			guard.start().toCompletableFuture().join();
 			this.redis.master().cli("SET", "lock:{k}", request.owner(), "PX", "2000");
-			assertThat(guard.confirm(command)).succeedsWithin(Duration.ofSeconds(10));
+			assertThat(guard.confirm(request)).succeedsWithin(Duration.ofSeconds(10));
 			assertThat((Long) this.redis.replica().cli("PTTL", "lock:{k}")).isGreaterThan(2000);
 			this.redis.master().cli("SET", "lock:{k}", "another", "PX", "2000");
-			assertThat(guard.confirm(command)).failsWithin(Duration.ofSeconds(10))
+			assertThat(guard.confirm(request)).failsWithin(Duration.ofSeconds(10))
 				.withThrowableThat()
 				.withMessageContaining("the lock was lost before it was known whether replicas have it");
 			assertThat((Long) this.redis.master().cli("PTTL", "lock:{k}")).isLessThanOrEqualTo(2000);

@@ -1,0 +1,31 @@
+package io.distributedlock.redis;
+
+import java.util.concurrent.CompletionStage;
+
+import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
+
+/**
+ * Requires the number of replicas that {@code min-replicas} names.
+ */
+record FixedReplicas(RequiredReplicas required) implements ReplicaPolicy {
+
+	@Override
+	public CompletionStage<WaitResult> await(String server, RedisClusterAsyncCommands<byte[], byte[]> commands,
+			long millis) {
+		int count = this.required.count();
+		return commands.waitForReplication(count, millis)
+			.thenApply((confirmed) -> new WaitResult(count, millis, confirmed, count));
+	}
+
+	@Override
+	public String explain(String server, WaitResult result) {
+		return "%d replica(s) %s, and 'distributed-lock.redis.min-replicas' is %d".formatted(result.confirmed(),
+				hadTheLockInTime(), result.needed());
+	}
+
+	String hadTheLockInTime() {
+		return "had the lock within %d ms ('distributed-lock.redis.replication-timeout')"
+			.formatted(this.required.timeout().toMillis());
+	}
+
+}

@@ -1,0 +1,36 @@
+package io.distributedlock.redis;
+
+/**
+ * The result of one {@code WAIT}.
+ *
+ * @param asked how many replicas it asked for
+ * @param timeout its timeout, in milliseconds
+ * @param confirmed how many replicas had the writes
+ * @param needed how many were needed when the reply arrived
+ */
+record WaitResult(int asked, long timeout, long confirmed, int needed) {
+
+	boolean isEnough() {
+		return this.confirmed >= this.needed;
+	}
+
+	/**
+	 * Return how many milliseconds are left for another {@code WAIT}, or zero if none is
+	 * to be sent.
+	 * @param allowed the milliseconds that were left before this one
+	 * @param elapsed the milliseconds that have passed since
+	 */
+	long millisToRetry(long allowed, long elapsed) {
+		if (isEnough()) {
+			return 0;
+		}
+		if (this.needed > this.asked) {
+			// A replica has become known meanwhile, and nothing has waited for it yet
+			return Math.max(1, allowed - elapsed);
+		}
+		// The whole timeout counts, so that a server that replies early is not asked in a
+		// tight loop
+		return Math.max(0, allowed - Math.max(this.timeout, elapsed));
+	}
+
+}
