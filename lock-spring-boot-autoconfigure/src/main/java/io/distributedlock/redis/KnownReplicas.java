@@ -5,12 +5,14 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongPredicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.internal.Replies;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides from the replies of a primary to {@code INFO replication} how many replicas
@@ -18,17 +20,19 @@ import io.distributedlock.redis.internal.Replies;
  * <ul>
  * <li>A replica counts once it has caught up. Until then it could confirm nothing.
  * <li>A replica that has left counts for the {@link #GRACE}, as it may have been
- * promoted.
+ * promoted. With {@link Sentinels}, it then counts until they rule that out.
  * <li>A replica that hangs counts until Redis drops it, as it may be promoted behind a
  * partition.
  * <li>A new primary starts with its own replicas.
+ * <li>If a primary is known to have restarted, its replicas have left, as one of them may
+ * have been promoted meanwhile.
  * </ul>
  */
 final class KnownReplicas {
 
 	/**
-	 * How long a replica counts after it has left. It covers the 2 s within which an
-	 * instance follows a promotion.
+	 * How long a replica counts at least after it has left. It covers the 2 s within
+	 * which an instance follows a promotion.
 	 */
 	static final Duration GRACE = Duration.ofSeconds(3);
 
@@ -49,6 +53,8 @@ final class KnownReplicas {
 
 	private final Map<String, Long> absentSince = new HashMap<>();
 
+	private final @Nullable LongPredicate mayBePromoted;
+
 	private boolean starting;
 
 	private String replicationId = "";
@@ -64,12 +70,22 @@ final class KnownReplicas {
 	 * Create the state of one server.
 	 * @param starting whether the instance is starting, and so may have missed a
 	 * promotion that is still under way
+	 * @param mayBePromoted tells whether a replica that left at some time may have been
+	 * promoted although the grace period is over. Null if no {@link PrimaryWatch} has
+	 * chosen the server, so that a reply may come from another one than the last
 	 */
-	KnownReplicas(boolean starting) {
+	KnownReplicas(boolean starting, @Nullable LongPredicate mayBePromoted) {
 		this.starting = starting;
+		this.mayBePromoted = mayBePromoted;
 	}
 
-	synchronized int count() {
+	/**
+	 * Return how many replicas count at a time of the monotonic clock.
+	 */
+	synchronized int count(long now) {
+		LongPredicate doubt = this.mayBePromoted;
+		this.absentSince.values()
+			.removeIf((since) -> now - since >= GRACE.toNanos() && (doubt == null || !doubt.test(since)));
 		return this.present.size() + this.absentSince.size();
 	}
 
@@ -78,6 +94,22 @@ final class KnownReplicas {
 	 */
 	synchronized boolean missesReplica() {
 		return !this.absentSince.isEmpty();
+	}
+
+	/**
+	 * Return how many of the replicas that a {@code WAIT} has found are accepted. Redis
+	 * does not say which they are, so one that has just joined could stand in for one
+	 * that has left.
+	 */
+	synchronized long accepted(long found) {
+		return missesReplica() ? Math.min(found, this.present.size()) : found;
+	}
+
+	/**
+	 * Return whether a replica still counts although its grace period is over.
+	 */
+	synchronized boolean isOverdue(long now) {
+		return this.absentSince.values().stream().anyMatch((since) -> now - since >= GRACE.toNanos());
 	}
 
 	/**
@@ -114,19 +146,25 @@ final class KnownReplicas {
 			this.targetSince = now;
 		}
 		// Only a primary that has had a replica has a backlog
-		if (this.starting && count() == 0 && "1".equals(fields.get("repl_backlog_active"))) {
+		if (count(now) == 0 && this.starting && "1".equals(fields.get("repl_backlog_active"))) {
 			this.absentSince.put(UNSEEN, now);
 		}
 		this.starting = false;
 	}
 
 	/**
-	 * Forget the replicas of the former primary. A promotion changes the replication ID.
+	 * Handle a new replication ID. It shows a restart if the server is known to be the
+	 * same, and otherwise a new primary.
 	 */
 	private void startAnew(String id, long now) {
 		this.replicationId = id;
+		if (this.mayBePromoted != null) {
+			this.present.forEach((replica) -> this.absentSince.put(replica, now));
+		}
+		else {
+			this.absentSince.clear();
+		}
 		this.present.clear();
-		this.absentSince.clear();
 		this.target = 0;
 		this.targetSince = now;
 	}
@@ -144,7 +182,6 @@ final class KnownReplicas {
 				this.present.add(replica);
 			}
 		});
-		this.absentSince.values().removeIf((since) -> now - since >= GRACE.toNanos());
 	}
 
 	/**

@@ -6,6 +6,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 
 import io.distributedlock.redis.internal.ConnectionEvents;
 import io.distributedlock.redis.internal.FixedPubSubNodes;
@@ -153,6 +154,15 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	}
 
 	/**
+	 * Return whether a replica that left a watched primary at some time may have replaced
+	 * it.
+	 */
+	boolean mayHavePromoted(RedisURI server, long leftAt) {
+		PrimaryWatch watch = this.primary;
+		return watch != null && watch.mayHavePromoted(server, leftAt);
+	}
+
+	/**
 	 * Add an action to run once for each connection that is lost. It must not block.
 	 */
 	void whenLost(Runnable action) {
@@ -247,7 +257,12 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	RedisServers connectSeparately() {
 		PrimaryWatch watch = this.primary;
 		if (watch != null && getRequiredNativeClient() instanceof RedisClient client) {
-			return new RedisServers(watch.connect((uri) -> client.connectAsync(ByteArrayCodec.INSTANCE, uri)).join());
+			AtomicReference<RedisURI> chosen = new AtomicReference<>();
+			StatefulConnection<byte[], byte[]> connection = watch.connect((uri) -> {
+				chosen.set(uri);
+				return client.connectAsync(ByteArrayCodec.INSTANCE, uri);
+			}).join();
+			return new RedisServers(connection, chosen.get());
 		}
 		return (this.lookup != null) ? this.lookup.connect(this::connectTo) : connectTo(null);
 	}

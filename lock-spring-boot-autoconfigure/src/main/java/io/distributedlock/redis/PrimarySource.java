@@ -35,14 +35,28 @@ interface PrimarySource {
 	@Nullable RedisURI choose(@Nullable RedisURI current, List<Report> reports);
 
 	/**
+	 * Return whether a replica may have been promoted, although it left more than the
+	 * {@link KnownReplicas#GRACE} ago. By default, the servers cannot tell, so that time
+	 * alone decides.
+	 * @param primary the server that it has left
+	 * @param leftAt when that was noticed, by {@link System#nanoTime()}
+	 * @param reports as for {@link #choose}
+	 */
+	default boolean mayHavePromoted(RedisURI primary, long leftAt, List<Report> reports) {
+		return false;
+	}
+
+	/**
 	 * The reply of one server.
 	 *
 	 * @param node the Redis that the report is about
 	 * @param primary whether that Redis is the primary
 	 * @param version higher for a server with more recent knowledge
-	 * @param receivedAt when the reply arrived, by {@link System#nanoTime()}
+	 * @param failingOver whether the server is replacing that Redis
+	 * @param askedAt when the request was sent, by {@link System#nanoTime()}
+	 * @param receivedAt when the reply arrived
 	 */
-	record Report(RedisURI node, boolean primary, long version, long receivedAt) {
+	record Report(RedisURI node, boolean primary, long version, boolean failingOver, long askedAt, long receivedAt) {
 
 		/**
 		 * Return whether this server has been silent for some time while others replied.

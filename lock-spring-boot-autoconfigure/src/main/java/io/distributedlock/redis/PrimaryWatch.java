@@ -68,7 +68,13 @@ final class PrimaryWatch {
 	private volatile Runnable whenChanged = () -> {
 	};
 
-	private @Nullable RedisURI current;
+	private volatile @Nullable RedisURI current;
+
+	/**
+	 * The reports as they were when all servers had replied, or had had an interval to do
+	 * so. The fastest server must not decide alone.
+	 */
+	private volatile List<Report> lastRound = List.of();
 
 	/**
 	 * Whether the slower servers have had an interval to contradict the first report.
@@ -114,6 +120,14 @@ final class PrimaryWatch {
 	}
 
 	/**
+	 * Return whether a replica that left a server at some time may have replaced it.
+	 * @see PrimarySource#mayHavePromoted
+	 */
+	boolean mayHavePromoted(RedisURI server, long leftAt) {
+		return !server.equals(this.current) || this.source.mayHavePromoted(server, leftAt, this.lastRound);
+	}
+
+	/**
 	 * Replace the polling connections, as a host name may stand for another server now.
 	 */
 	void reconnect() {
@@ -140,7 +154,8 @@ final class PrimaryWatch {
 		if (this.settled) {
 			choose();
 		}
-		this.settled = !reports().isEmpty();
+		this.lastRound = reports();
+		this.settled = !this.lastRound.isEmpty();
 		boolean mayConnect = this.servers.stream().anyMatch((server) -> server.stale) && this.backOff.tryAttempt();
 		this.servers.stream().filter((server) -> mayConnect || !server.stale).forEach(Server::poll);
 	}
@@ -244,6 +259,9 @@ final class PrimaryWatch {
 			}
 			if (PrimaryWatch.this.current == null && hasPolledAll()) {
 				choose();
+			}
+			if (PrimaryWatch.this.servers.stream().noneMatch((server) -> server.busy)) {
+				PrimaryWatch.this.lastRound = reports();
 			}
 		}
 

@@ -268,6 +268,25 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		return new LeaseRenewer(session(), this.keys, this.movingSlot).renew(requests);
 	}
 
+	/**
+	 * {@inheritDoc}
+	 * @hidden
+	 */
+	@InternalApi
+	@Override
+	public CompletionStage<List<RenewReply>> renewDurably(List<LeaseRequest> requests) {
+		ReplicationGuard guard = session().guard();
+		if (guard == null || !this.waitForReplicas) {
+			return renew(requests);
+		}
+		return renew(requests).thenCompose(
+				(replies) -> Futures
+					.allOf(IntStream.range(0, requests.size())
+						.filter((i) -> replies.get(i) == RenewReply.RENEWED)
+						.mapToObj((i) -> guard.confirm(requests.get(i))))
+					.thenApply((confirmed) -> replies));
+	}
+
 	@Override
 	public CompletionStage<Boolean> release(LeaseRequest request) {
 		return release(session(), request);
@@ -484,7 +503,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		if (!this.waitForReplicas) {
 			return new ReplicationGuard(connection, minimum, this.keys, timeout, limits, () -> false);
 		}
-		ReplicaWatch watch = new ReplicaWatch(connection::connected, minimum, limits);
+		ReplicaWatch watch = new ReplicaWatch(connection::connected, factory::mayHavePromoted, minimum, limits);
 		factory.whenConnected(watch::expire);
 		return new ReplicationGuard(connection, watch, this.keys, timeout, limits, batcher::mayCombineLocks);
 	}

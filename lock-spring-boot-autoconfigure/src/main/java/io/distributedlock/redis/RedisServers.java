@@ -12,6 +12,7 @@ import io.distributedlock.redis.internal.EvictionPolicy;
 import io.distributedlock.redis.internal.KeyScan;
 import io.distributedlock.store.StoreStatus;
 import io.lettuce.core.KeyScanCursor;
+import io.lettuce.core.RedisURI;
 import io.lettuce.core.ScanArgs;
 import io.lettuce.core.ScanCursor;
 import io.lettuce.core.api.StatefulConnection;
@@ -23,8 +24,8 @@ import io.lettuce.core.cluster.models.partitions.RedisClusterNode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The servers behind a connection: the masters of a Cluster that are known at the moment,
- * or a single server, whose id is empty.
+ * The servers behind a connection: the primaries of a Cluster that are known at the
+ * moment, or a single server, whose id is empty.
  */
 final class RedisServers implements KeyScan.Nodes {
 
@@ -32,10 +33,25 @@ final class RedisServers implements KeyScan.Nodes {
 
 	private final RedisClusterAsyncCommands<byte[], byte[]> commands;
 
+	private final @Nullable RedisURI watchedPrimary;
+
 	RedisServers(StatefulConnection<byte[], byte[]> connection) {
+		this(connection, null);
+	}
+
+	RedisServers(StatefulConnection<byte[], byte[]> connection, @Nullable RedisURI watchedPrimary) {
+		this.watchedPrimary = watchedPrimary;
 		this.connection = connection;
 		this.commands = (connection instanceof StatefulRedisClusterConnection<byte[], byte[]> cluster) ? cluster.async()
 				: ((StatefulRedisConnection<byte[], byte[]>) connection).async();
+	}
+
+	/**
+	 * Return the address of the server if a {@link PrimaryWatch} has chosen it. The
+	 * connection then stays with that server, and a new primary gets a new connection.
+	 */
+	@Nullable RedisURI watchedPrimary() {
+		return this.watchedPrimary;
 	}
 
 	/**

@@ -2,11 +2,13 @@ package io.distributedlock.redis;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiPredicate;
 import java.util.function.Supplier;
 
 import io.distributedlock.LockStoreException;
@@ -16,7 +18,9 @@ import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.redis.internal.TimeLimits;
+import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Requires all replicas that a primary has, for {@code wait-for-replicas}, and keeps the
@@ -49,6 +53,8 @@ final class ReplicaWatch implements ReplicaPolicy {
 
 	private final Supplier<RedisServers> connection;
 
+	private final BiPredicate<RedisURI, Long> mayHavePromoted;
+
 	private final FixedReplicas minimum;
 
 	private final TimeLimits limits;
@@ -60,9 +66,12 @@ final class ReplicaWatch implements ReplicaPolicy {
 	/**
 	 * Create a watch.
 	 * @param connection returns the guard's connection, or throws if there is none
+	 * @param mayHavePromoted asks the {@link PrimaryWatch#mayHavePromoted PrimaryWatch}
 	 */
-	ReplicaWatch(Supplier<RedisServers> connection, FixedReplicas minimum, TimeLimits limits) {
+	ReplicaWatch(Supplier<RedisServers> connection, BiPredicate<RedisURI, Long> mayHavePromoted, FixedReplicas minimum,
+			TimeLimits limits) {
 		this.connection = connection;
+		this.mayHavePromoted = mayHavePromoted;
 		this.minimum = minimum;
 		this.limits = limits;
 	}
@@ -76,13 +85,19 @@ final class ReplicaWatch implements ReplicaPolicy {
 	@Override
 	public CompletionStage<Void> start() {
 		this.polling.by(System.nanoTime() + INTERVAL);
-		return poll().thenCompose((ignored) -> {
-			if (this.primaries.values().stream().noneMatch((primary) -> primary.replicas.missesReplica())) {
-				return CompletableFuture.completedStage(null);
-			}
-			return CompletableFuture.runAsync(this::expire, LockTimer.SHARED.after(KnownReplicas.GRACE.toNanos()))
-				.thenCompose((waited) -> poll());
-		});
+		// The further second is for the answer of the Sentinels
+		return poll().thenCompose(
+				(ignored) -> awaitMissingReplicas(System.nanoTime() + KnownReplicas.GRACE.toNanos() + INTERVAL));
+	}
+
+	private CompletionStage<Void> awaitMissingReplicas(long deadline) {
+		if (this.stopped || System.nanoTime() - deadline >= 0
+				|| this.primaries.values().stream().noneMatch((primary) -> primary.replicas.missesReplica())) {
+			return CompletableFuture.completedStage(null);
+		}
+		return CompletableFuture.runAsync(this::expire, LockTimer.SHARED.after(FRESH))
+			.thenCompose((waited) -> poll())
+			.thenCompose((polled) -> awaitMissingReplicas(deadline));
 	}
 
 	@Override
@@ -100,15 +115,23 @@ final class ReplicaWatch implements ReplicaPolicy {
 	@Override
 	public CompletionStage<WaitResult> await(String server, RedisClusterAsyncCommands<byte[], byte[]> commands,
 			long millis) {
-		Primary primary = primary(server);
+		Primary primary = primary(this.connection.get(), server);
 		int asked = needed(primary);
 		long timeout = primary.replicas.missesReplica() ? Math.min(millis, SHORT_WAIT_MILLIS) : millis;
 		return update(primary, commands).thenCombine(nameSetting("WAIT", commands.waitForReplication(asked, timeout)),
-				(updated, confirmed) -> new WaitResult(asked, timeout, confirmed, needed(primary)));
+				(updated, found) -> {
+					int needed = needed(primary);
+					long accepted = primary.replicas.accepted(found);
+					if (accepted < found) {
+						// The missing replica may be back, which the next INFO will show
+						primary.freshUntil = System.nanoTime();
+					}
+					return new WaitResult(asked, timeout, accepted, needed);
+				});
 	}
 
 	private int needed(Primary primary) {
-		return Math.max(this.minimum.required().count(), primary.replicas.count());
+		return Math.max(this.minimum.required().count(), primary.replicas.count(System.nanoTime()));
 	}
 
 	@Override
@@ -116,10 +139,15 @@ final class ReplicaWatch implements ReplicaPolicy {
 		if (result.needed() == this.minimum.required().count()) {
 			return this.minimum.explain(server, result);
 		}
-		return "%d of %d replica(s) %s, and '%s' requires all. ".formatted(result.confirmed(), result.needed(),
-				this.minimum.hadTheLockInTime(), PROPERTY)
-				+ "A replica counts for %d s after it has left. If one hangs, stop it, or it counts until Redis's 'repl-timeout'"
+		Primary primary = this.primaries.get(server);
+		String advice = (primary != null && primary.address != null && primary.replicas.isOverdue(System.nanoTime()))
+				? "A replica has left, and no Sentinel has confirmed since that this server is still the primary. "
+						+ "Either no Sentinel answers, or a failover is under way. Check the Sentinels"
+				: ("A replica counts for %d s after it has left. One that hangs or has lost its machine counts until "
+						+ "Redis's 'repl-timeout', unless you drop it with 'CLIENT KILL' on the primary")
 					.formatted(KnownReplicas.GRACE.toSeconds());
+		return "%d of %d replica(s) %s, and '%s' requires all. %s".formatted(result.confirmed(), result.needed(),
+				this.minimum.hadTheLockInTime(), PROPERTY, advice);
 	}
 
 	/**
@@ -155,8 +183,16 @@ final class ReplicaWatch implements ReplicaPolicy {
 		});
 	}
 
-	private Primary primary(String server) {
-		return this.primaries.computeIfAbsent(server, (id) -> new Primary(new KnownReplicas(this.starting)));
+	/**
+	 * Return the state of a server. It starts anew if the {@link PrimaryWatch} has chosen
+	 * another one.
+	 */
+	private Primary primary(RedisServers servers, String id) {
+		RedisURI address = servers.watchedPrimary();
+		return this.primaries.compute(id,
+				(key, known) -> (known != null && Objects.equals(known.address, address)) ? known
+						: new Primary(address, new KnownReplicas(this.starting,
+								(address != null) ? (leftAt) -> this.mayHavePromoted.test(address, leftAt) : null)));
 	}
 
 	private void pollUnlessStopped() {
@@ -174,7 +210,7 @@ final class ReplicaWatch implements ReplicaPolicy {
 		CompletableFuture<Void> replied = Futures.attempt(() -> {
 			RedisServers servers = this.connection.get();
 			List<String> ids = servers.ids();
-			ids.forEach(this::primary);
+			ids.forEach((id) -> primary(servers, id));
 			this.starting = false;
 			return Futures.allOf(ids.stream().map((id) -> poll(servers, id)));
 		});
@@ -182,16 +218,18 @@ final class ReplicaWatch implements ReplicaPolicy {
 	}
 
 	private CompletionStage<Void> poll(RedisServers servers, String id) {
-		AtomicBoolean polled = primary(id).polled;
-		if (!polled.compareAndSet(false, true)) {
+		Primary primary = primary(servers, id);
+		if (!primary.polled.compareAndSet(false, true)) {
 			return CompletableFuture.completedStage(null);
 		}
 		CompletableFuture<Void> replied = Futures
-			.attempt(() -> servers.commands(id).thenCompose((commands) -> update(primary(id), commands)));
-		return replied.whenComplete((ignored, failure) -> polled.set(false));
+			.attempt(() -> servers.commands(id).thenCompose((commands) -> update(primary, commands)));
+		return replied.whenComplete((ignored, failure) -> primary.polled.set(false));
 	}
 
 	private static final class Primary {
+
+		private final @Nullable RedisURI address;
 
 		private final KnownReplicas replicas;
 
@@ -202,7 +240,8 @@ final class ReplicaWatch implements ReplicaPolicy {
 
 		private volatile long freshUntil = System.nanoTime();
 
-		Primary(KnownReplicas replicas) {
+		Primary(@Nullable RedisURI address, KnownReplicas replicas) {
+			this.address = address;
 			this.replicas = replicas;
 		}
 

@@ -3,6 +3,7 @@ package io.distributedlock.redis;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 
@@ -40,6 +41,12 @@ final class Sentinels implements PrimarySource {
 	 */
 	private static final Duration MAX_LAG = Duration.ofSeconds(3);
 
+	/**
+	 * How long a Sentinel's report of a failover counts after it has gone silent. Only
+	 * the leader of a failover knows of it at first, so the others cannot speak for it.
+	 */
+	private static final Duration MAX_LAG_OF_LEADER = Duration.ofSeconds(10);
+
 	private final RedisSentinelConfiguration configuration;
 
 	private final RedisUris uris;
@@ -63,35 +70,44 @@ final class Sentinels implements PrimarySource {
 	public CompletionStage<Report> poll(RedisURI server, RedisAsyncCommands<String, String> commands) {
 		String name = Objects.requireNonNull(this.configuration.getMaster(), "The Sentinel master has no name")
 			.getName();
+		long askedAt = System.nanoTime();
 		// Read the epoch before the address, so that a failover in between cannot give
 		// the old address a new epoch
-		CompletionStage<Long> epoch = commands
+		CompletionStage<Map<String, String>> details = commands
 			.dispatch(CommandType.SENTINEL, new MapOutput<>(StringCodec.UTF8),
 					new CommandArgs<>(StringCodec.UTF8).add("MASTER").addValue(name))
-			.thenApply((master) -> Long.parseLong(master.getOrDefault("config-epoch", "0")))
-			.exceptionally((failure) -> 0L);
+			.exceptionally((failure) -> Map.of());
 		return commands
 			.dispatch(CommandType.SENTINEL, new ValueListOutput<>(StringCodec.UTF8),
 					new CommandArgs<>(StringCodec.UTF8).add("GET-MASTER-ADDR-BY-NAME").addValue(name))
-			.thenCombine(epoch, (address, version) -> {
+			.thenCombine(details, (address, state) -> {
 				if (address.size() != 2) {
 					throw new RedisException(
 							"Sentinel %s:%s knows no master '%s'. Check 'spring.data.redis.sentinel.master'"
 								.formatted(server.getHost(), server.getPort(), name));
 				}
-				return new Report(this.uris.node(address.get(0), Integer.parseInt(address.get(1))), true, version,
-						System.nanoTime());
+				return report(address, state, askedAt, System.nanoTime());
 			});
+	}
+
+	/**
+	 * Read the replies of a Sentinel.
+	 * @param address the host and port of the primary
+	 * @param state the reply to {@code SENTINEL MASTER}, or empty if it was refused
+	 */
+	Report report(List<String> address, Map<String, String> state, long askedAt, long receivedAt) {
+		// After the promotion, the leader names the new primary, but describes the old
+		// one and its failover until it has reconfigured the other replicas
+		boolean failingOver = state.getOrDefault("flags", "").contains("failover_in_progress")
+				&& address.get(0).equals(state.get("ip")) && address.get(1).equals(state.get("port"));
+		return new Report(this.uris.node(address.get(0), Integer.parseInt(address.get(1))), true,
+				Long.parseLong(state.getOrDefault("config-epoch", "0")), failingOver, askedAt, receivedAt);
 	}
 
 	@Override
 	public @Nullable RedisURI choose(@Nullable RedisURI current, List<Report> reports) {
-		List<Report> recent = reports.stream().filter((report) -> !report.lags(reports, MAX_LAG)).toList();
-		Report best = recent.stream()
-			.max(Comparator.comparingLong(Report::version)
-				.thenComparingLong((report) -> recent.stream().map(Report::node).filter(report.node()::equals).count())
-				.thenComparing((report) -> report.node().equals(current)))
-			.orElse(null);
+		List<Report> recent = recent(reports, MAX_LAG);
+		Report best = best(current, recent);
 		if (best == null) {
 			return null;
 		}
@@ -101,6 +117,37 @@ final class Sentinels implements PrimarySource {
 		}
 		this.decisive = best;
 		return best.node();
+	}
+
+	/**
+	 * Rule out a promotion only if a Sentinel that was asked after the grace period names
+	 * the primary, and no other objects. The time of the request counts, because a late
+	 * reply describes the past.
+	 */
+	@Override
+	public boolean mayHavePromoted(RedisURI primary, long leftAt, List<Report> reports) {
+		List<Report> recent = recent(reports, MAX_LAG);
+		Report best = best(primary, recent);
+		boolean named = best != null && best.node().equals(primary)
+				&& recent.stream()
+					.anyMatch((report) -> report.node().equals(primary)
+							&& report.askedAt() - leftAt >= KnownReplicas.GRACE.toNanos());
+		// Any Sentinel may be the leader, so each must have had its say
+		boolean allAsked = recent.stream().allMatch((report) -> report.askedAt() - leftAt >= 0);
+		return !named || !allAsked || recent(reports, MAX_LAG_OF_LEADER).stream()
+			.anyMatch((report) -> report.failingOver() && report.node().equals(primary));
+	}
+
+	private static List<Report> recent(List<Report> reports, Duration maxLag) {
+		return reports.stream().filter((report) -> !report.lags(reports, maxLag)).toList();
+	}
+
+	private static @Nullable Report best(@Nullable RedisURI current, List<Report> reports) {
+		return reports.stream()
+			.max(Comparator.comparingLong(Report::version)
+				.thenComparingLong((report) -> reports.stream().map(Report::node).filter(report.node()::equals).count())
+				.thenComparing((report) -> report.node().equals(current)))
+			.orElse(null);
 	}
 
 }

@@ -55,10 +55,11 @@ final class StaticNodes implements PrimarySource {
 
 	@Override
 	public CompletionStage<Report> poll(RedisURI server, RedisAsyncCommands<String, String> commands) {
+		long askedAt = System.nanoTime();
 		return commands.role().thenApply((role) -> {
 			boolean primary = "master".equals(role.get(0));
 			long replicationOffset = primary ? (Long) role.get(1) : 0;
-			return new Report(server, primary, replicationOffset, System.nanoTime());
+			return new Report(server, primary, replicationOffset, false, askedAt, System.nanoTime());
 		});
 	}
 

@@ -106,6 +106,11 @@ public final class CompanionKeysStore implements LockStore {
 		return staged(() -> renewAll(requests));
 	}
 
+	@Override
+	public CompletionStage<List<RenewReply>> renewDurably(List<LeaseRequest> requests) {
+		return staged(() -> this.store.renewDurably(requests));
+	}
+
 	private CompletionStage<List<RenewReply>> renewAll(List<LeaseRequest> requests) {
 		if (requests.stream().allMatch((request) -> request.companionKeys() == null)) {
 			return this.store.renew(requests);

@@ -129,6 +129,19 @@ public interface LockStore {
 	CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests);
 
 	/**
+	 * Renew leases as {@link #renew} does, and wait until the renewal survives a
+	 * failover, if the store is set to do so. A lock token needs this, because nothing
+	 * renews it again on the new primary.
+	 * @param requests the leases, without companion keys
+	 * @return the replies, in order
+	 * @hidden
+	 */
+	@InternalApi
+	default CompletionStage<List<RenewReply>> renewDurably(List<LeaseRequest> requests) {
+		return renew(requests);
+	}
+
+	/**
 	 * Release the lock, but only if this owner holds it, and tell the first waiter to
 	 * ask. The lock is reserved for that waiter for a moment only, as the waiter may be
 	 * dead. If the owner of the request is a waiter, it loses its place in the queue.

@@ -1,6 +1,7 @@
 package io.distributedlock.redis;
 
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
@@ -14,7 +15,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 class KnownReplicasTests {
 
-	private KnownReplicas replicas = new KnownReplicas(false);
+	private KnownReplicas replicas = new KnownReplicas(false, null);
 
 	private String replicationId = "first";
 
@@ -49,6 +50,14 @@ class KnownReplicasTests {
 		after(0, online("a", 1000));
 		assertThat(after(100, online("b", 1000))).isEqualTo(2);
 		assertThat(after(3000, online("b", 1000))).isEqualTo(1);
+	}
+
+	@Test
+	void confirmationOfAReplicaThatIsNotListedYetDoesNotStandInEither() {
+		after(0, online("a", 1000), online("b", 1000));
+		assertThat(this.replicas.accepted(2)).isEqualTo(2);
+		after(100, online("b", 1000));
+		assertThat(this.replicas.accepted(2)).isEqualTo(1);
 	}
 
 	@Test
@@ -108,16 +117,44 @@ class KnownReplicasTests {
 	}
 
 	@Test
+	void replicasOfARestartedPrimaryHaveLeft() {
+		this.replicas = new KnownReplicas(false, (leftAt) -> false);
+		after(0, online("a", 1000), online("b", 1000));
+		this.replicationId = "second";
+		assertThat(after(60_000)).isEqualTo(2);
+		// The first replica that attaches changes the ID again
+		this.replicationId = "third";
+		assertThat(after(2999, online("b", 1000))).isEqualTo(2);
+		assertThat(after(1, online("b", 1000))).isEqualTo(1);
+	}
+
+	@Test
+	void replicaThatHasLeftCountsUntilItsPromotionIsRuledOut() {
+		AtomicBoolean inDoubt = new AtomicBoolean(true);
+		this.replicas = new KnownReplicas(false, (leftAt) -> inDoubt.get());
+		after(0, online("a", 1000));
+		after(1000);
+		assertThat(this.replicas.isOverdue(this.now)).isFalse();
+		assertThat(after(60_000)).isEqualTo(1);
+		assertThat(this.replicas.isOverdue(this.now)).isTrue();
+		inDoubt.set(false);
+		assertThat(this.replicas.count(this.now)).isZero();
+		// A later outage of the Sentinels stops no lock
+		inDoubt.set(true);
+		assertThat(after(1000)).isZero();
+	}
+
+	@Test
 	void demotedPrimaryChangesNothing() {
 		after(0, online("a", 1000));
 		this.replicas.update("role:slave\r\nconnected_slaves:0\r\nmaster_replid:second\r\nmaster_repl_offset:9\r\n",
 				this.now);
-		assertThat(this.replicas.count()).isEqualTo(1);
+		assertThat(this.replicas.count(this.now)).isEqualTo(1);
 	}
 
 	@Test
 	void startingInstanceAssumesThatAFormerReplicaHasJustLeft() {
-		this.replicas = new KnownReplicas(true);
+		this.replicas = new KnownReplicas(true, null);
 		assertThat(after(0)).isEqualTo(1);
 		assertThat(after(2999)).isEqualTo(1);
 		assertThat(after(1)).isZero();
@@ -125,15 +162,15 @@ class KnownReplicasTests {
 
 	@Test
 	void startingInstanceAssumesNoReplicaBesideThoseThatItSees() {
-		this.replicas = new KnownReplicas(true);
+		this.replicas = new KnownReplicas(true, null);
 		assertThat(after(0, online("a", 1000))).isEqualTo(1);
 	}
 
 	@Test
 	void startingInstanceAssumesNoReplicaIfThePrimaryHasHadNone() {
-		this.replicas = new KnownReplicas(true);
+		this.replicas = new KnownReplicas(true, null);
 		this.replicas.update(info().replace("repl_backlog_active:1", "repl_backlog_active:0"), this.now);
-		assertThat(this.replicas.count()).isZero();
+		assertThat(this.replicas.count(this.now)).isZero();
 	}
 
 	@Test
@@ -158,7 +195,7 @@ class KnownReplicasTests {
 	private int after(long millis, String... listed) {
 		this.now += Duration.ofMillis(millis).toNanos();
 		this.replicas.update(info(listed), this.now);
-		return this.replicas.count();
+		return this.replicas.count(this.now);
 	}
 
 	private String info(String... listed) {

@@ -1,6 +1,7 @@
 package io.distributedlock.redis;
 
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.redis.PrimarySource.Report;
@@ -63,8 +64,44 @@ class PrimaryChoiceTests {
 	}
 
 	@Test
+	void onlyASentinelThatWasAskedAfterTheGracePeriodRulesOutAPromotion() {
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of())).isTrue();
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(late(A, 2, 9)))).isTrue();
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(late(A, 3, 9)))).isFalse();
+	}
+
+	@Test
+	void eachSentinelThatRepliesMustHaveBeenAskedAfterTheReplicaLeft() {
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(primary(A, 0, 5), late(A, -1, 5)))).isTrue();
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(primary(A, 0, 5), late(A, 0, 5)))).isFalse();
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(primary(A, 0, 5), primary(A, 0, -1)))).isFalse();
+	}
+
+	@Test
+	void sentinelThatNamesAnotherPrimaryObjectsUnlessItIsStale() {
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(primary(A, 1, 5), primary(B, 2, 5)))).isTrue();
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(primary(A, 1, 5), primary(B, 0, 5)))).isFalse();
+	}
+
+	@Test
+	void failoverOfASilentSentinelCountsForTenSeconds() {
+		Report leader = new Report(A, true, 0, true, 0, 0);
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(leader, primary(A, 0, 10)))).isTrue();
+		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(leader, primary(A, 0, 11)))).isFalse();
+	}
+
+	@Test
+	void failoverConcernsOnlyThePrimaryThatItReplaces() {
+		Map<String, String> state = Map.of("ip", "a", "port", "1", "flags", "master,failover_in_progress");
+		assertThat(this.sentinels.report(List.of("a", "1"), state, 0, 0).failingOver()).isTrue();
+		assertThat(this.sentinels.report(List.of("b", "1"), state, 0, 0).failingOver()).isFalse();
+		assertThat(this.sentinels.report(List.of("a", "2"), state, 0, 0).failingOver()).isFalse();
+	}
+
+	@Test
 	void promotedNodeTakesOverOnlyWhenThePrimaryIsSilent() {
-		assertThat(this.nodes.choose(null, List.of(primary(A, 5, 0), new Report(B, false, 0, 0)))).isEqualTo(A);
+		assertThat(this.nodes.choose(null, List.of(primary(A, 5, 0), new Report(B, false, 0, false, 0, 0))))
+			.isEqualTo(A);
 		assertThat(this.nodes.choose(A, List.of(primary(A, 5, 1), primary(B, 6, 1)))).isEqualTo(A);
 		assertThat(this.nodes.choose(A, List.of(primary(A, 5, 1), primary(B, 6, 2)))).isEqualTo(B);
 	}
@@ -90,8 +127,14 @@ class PrimaryChoiceTests {
 		assertThat(LockClusterClient.supersedes(foreign, after)).isFalse();
 	}
 
+	private static Report late(RedisURI node, long askedInSecond, long second) {
+		return new Report(node, true, 0, false, TimeUnit.SECONDS.toNanos(askedInSecond),
+				TimeUnit.SECONDS.toNanos(second));
+	}
+
 	private static Report primary(RedisURI node, long version, long second) {
-		return new Report(node, true, version, TimeUnit.SECONDS.toNanos(second));
+		long time = TimeUnit.SECONDS.toNanos(second);
+		return new Report(node, true, version, false, time, time);
 	}
 
 }

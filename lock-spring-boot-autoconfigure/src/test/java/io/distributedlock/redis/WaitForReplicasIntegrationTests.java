@@ -82,7 +82,8 @@ class WaitForReplicasIntegrationTests {
 		this.redis.replica().pause();
 		assertThat(catchThrowable(() -> acquire(store))).cause()
 			.isInstanceOf(LockNotReplicatedException.class)
-			.hasMessageContainingAll("0 of 1 replica(s) had the lock within 50 ms", PROPERTY, "If one hangs, stop it")
+			.hasMessageContainingAll("0 of 1 replica(s) had the lock within 50 ms", PROPERTY,
+					"'CLIENT KILL' on the primary")
 			.hasMessageNotContaining("min-replicas");
 	}
 

@@ -1,0 +1,51 @@
+package io.distributedlock.redis;
+
+import java.util.stream.LongStream;
+
+import io.distributedlock.redis.FailoverModel.Result;
+import io.distributedlock.redis.FailoverModel.Rule;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Checks the rule of {@code wait-for-replicas} with the {@link FailoverModel}. The system
+ * property {@code failover.runs} sets the number of seeds.
+ */
+@Tag("boot-neutral")
+class FailoverModelTests {
+
+	private static final long RUNS = Long.getLong("failover.runs", 200);
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void formerPrimaryConfirmsNoLockWhileAReachableSentinelKnowsOfTheFailover(boolean primaryRestarts) {
+		for (long seed = 0; seed < RUNS; seed++) {
+			Result result = new FailoverModel(seed, Rule.COMPLETE).withFailover(primaryRestarts).run();
+			assertThat(result.confirmedAfterPromotion()).as("lock on the former primary with seed %d", seed).isNull();
+			assertThat(result.moved()).as("move to the new primary with seed %d", seed).isTrue();
+		}
+	}
+
+	@Test
+	void restartStopsLocksForLessThanFourSecondsWhileOneSentinelAnswers() {
+		for (long seed = 0; seed < RUNS / 4; seed++) {
+			assertThat(new FailoverModel(seed, Rule.COMPLETE).withRestart().run().longestRefusal())
+				.as("milliseconds without a lock with seed %d", seed)
+				.isLessThan(4000);
+		}
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "TRUSTS_THE_TIMER, false", "FORGETS_AT_RESTART, true" })
+	void modelFindsTheFaultOfAnIncompleteRule(Rule rule, boolean primaryRestarts) {
+		assertThat(LongStream.range(0, 20)
+			.mapToObj((seed) -> new FailoverModel(seed, rule).withFailover(primaryRestarts).run()))
+			.anyMatch((result) -> result.confirmedAfterPromotion() != null);
+	}
+
+}
