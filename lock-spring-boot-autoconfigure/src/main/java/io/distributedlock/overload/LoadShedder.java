@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
 
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
-import io.distributedlock.overload.Waiters.Surplus;
+import io.distributedlock.overload.WaitingLoad.Surplus;
 import io.distributedlock.watch.Obstacle;
 import org.jspecify.annotations.Nullable;
 
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Refuses the surplus callers of one web server, one for each request that waits for a
  * thread. So nobody is refused while the server has a thread to spare. Callers are
  * refused when a new one arrives, and in a periodic review that runs only while the
- * {@link Waiters} are many.
+ * {@link WaitingLoad} is high.
  */
 final class LoadShedder {
 
@@ -33,7 +33,7 @@ final class LoadShedder {
 
 	private final ServerThreads threads;
 
-	private final Waiters waiters;
+	private final WaitingLoad load;
 
 	private final LongSupplier clock;
 
@@ -50,7 +50,7 @@ final class LoadShedder {
 	 */
 	LoadShedder(ServerPool pool, LongSupplier clock, Executor later, Runnable counter) {
 		this.threads = new ServerThreads(pool, clock);
-		this.waiters = new Waiters(pool.size(), clock.getAsLong());
+		this.load = new WaitingLoad(pool.size(), clock.getAsLong());
 		this.clock = clock;
 		this.later = later;
 		this.counter = counter;
@@ -66,14 +66,14 @@ final class LoadShedder {
 	 * called
 	 */
 	boolean enter(Caller caller) {
-		if (this.waiters.contains(caller)) {
+		if (this.load.contains(caller)) {
 			return false;
 		}
 		long now = this.clock.getAsLong();
-		// A caller that arrives while there are few waiters is never refused. That saves
-		// the slow look at its stack
-		Set<Obstacle> permitted = this.waiters.areMany() ? caller.permittedRefusals() : Set.of();
-		if (this.waiters.add(caller, permitted, now)) {
+		// A caller that arrives while the load is low is never refused. That saves the
+		// slow look at its stack
+		Set<Obstacle> permitted = this.load.isHigh() ? caller.permittedRefusals() : Set.of();
+		if (this.load.add(caller, permitted, now)) {
 			this.later.execute(this::review);
 		}
 		freeThreads(1, now);
@@ -85,17 +85,17 @@ final class LoadShedder {
 	 * @param obstacle what has kept the caller from its lock, or null if that was granted
 	 */
 	void leave(Caller caller, @Nullable Obstacle obstacle) {
-		this.waiters.remove(caller, obstacle, this.clock.getAsLong());
+		this.load.remove(caller, obstacle, this.clock.getAsLong());
 	}
 
 	private void review() {
 		long now = this.clock.getAsLong();
 		long delay = this.threads.measureDelay();
-		if (!this.waiters.review(this.threads, delay, now)) {
+		if (!this.load.review(this.threads, delay, now)) {
 			return;
 		}
 		freeThreads(this.threads.size(), now);
-		String key = this.waiters.takeKeyToWarnOf(now);
+		String key = this.load.takeKeyToWarnOf(now);
 		if (key != null) {
 			this.warnings.warn(logger,
 					("Waiters fill the %d threads of the web server, and other requests have waited %d ms for a thread. "
@@ -111,11 +111,11 @@ final class LoadShedder {
 	}
 
 	private void freeThreads(int limit, long now) {
-		int queued = this.waiters.areMany() ? this.threads.queued() : 0;
+		int queued = this.load.isHigh() ? this.threads.queued() : 0;
 		if (queued == 0) {
 			return;
 		}
-		Collection<Surplus> surplus = this.waiters.surplus(now);
+		Collection<Surplus> surplus = this.load.surplus(now);
 		int needed = Math.min(queued, limit);
 		// If nobody could be refused and the queue is long, also refuse callers that
 		// still await a reply. In an outage, they can arrive fast enough to use up the
@@ -148,7 +148,7 @@ final class LoadShedder {
 
 	private void report(Caller caller, Obstacle obstacle, long now) {
 		this.counter.run();
-		if (this.waiters.refused(caller, obstacle, now)) {
+		if (this.load.refused(caller, obstacle, now)) {
 			this.warnings.warn(logger,
 					("Waiters crowd the %d threads of the web server, so surplus callers are refused until that is over. "
 							+ "The first one wanted lock '%s'. Look for a hot key or an outage of the store. "

@@ -8,7 +8,8 @@ import java.util.TreeMap;
 /**
  * Watches the queue of requests that wait for a thread of the web server. A hot lock can
  * make that queue grow although each caller gets the lock within its wait time, so no
- * timeout reveals the overload. Only {@link Waiters} calls this class, under its monitor.
+ * timeout reveals the overload. Only {@link WaitingLoad} calls this class, under its
+ * monitor.
  * <p>
  * While callers are refused, the length of the queue proves nothing: refusals shorten it,
  * and clients that try again at once lengthen it. So a growing queue permits refusals

@@ -20,8 +20,8 @@ import org.springframework.context.ApplicationContext;
 
 /**
  * Refuses surplus callers while waiters use up the threads of a web server. This class
- * decides who may be refused, {@link Waiters} decides when, and {@link LoadShedder} does
- * it. One guard serves all locks of an application, as they share the threads.
+ * decides who may be refused, {@link WaitingLoad} decides when, and {@link LoadShedder}
+ * does it. One guard serves all locks of an application, as they share the threads.
  *
  * @since 0.1.0
  * @hidden

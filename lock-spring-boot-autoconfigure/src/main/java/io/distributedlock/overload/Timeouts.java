@@ -12,7 +12,7 @@ import io.distributedlock.watch.Obstacle;
 
 /**
  * Detects an overload in which many callers use up their wait time, because of an outage
- * or a busy key. Only {@link Waiters} calls it, under its monitor.
+ * or a busy key. Only {@link WaitingLoad} calls it, under its monitor.
  * <p>
  * A wait that was spent partly on a busy lock and partly in an outage counts for neither
  * cause, because a new caller that meets only one of the two may well be served.
@@ -21,13 +21,16 @@ final class Timeouts {
 
 	private final int threads;
 
-	private final int many;
+	/**
+	 * How many recent timeouts for one obstacle show an overload.
+	 */
+	private final int threshold;
 
 	private final Deque<Timeout> recent = new ArrayDeque<>();
 
 	/**
 	 * For each cause, the longest wait time that a caller has used up. Has only causes
-	 * whose obstacle has had many timeouts.
+	 * whose obstacle has reached the {@link #threshold}.
 	 */
 	private final Map<Cause, Long> longest = new HashMap<>();
 
@@ -40,7 +43,7 @@ final class Timeouts {
 
 	Timeouts(int threads, long now) {
 		this.threads = threads;
-		this.many = Math.max(threads / 4, 1);
+		this.threshold = Math.max(threads / 4, 1);
 		this.lastOutageAt = now;
 	}
 
@@ -95,17 +98,18 @@ final class Timeouts {
 		this.longest.clear();
 		for (Obstacle obstacle : Obstacle.values()) {
 			List<Timeout> same = this.recent.stream().filter((each) -> each.cause().obstacle() == obstacle).toList();
-			if (same.size() >= this.many) {
+			if (same.size() >= this.threshold) {
 				same.forEach((each) -> this.longest.merge(each.cause(), each.waitTime(), Math::max));
 			}
 		}
 	}
 
 	/**
-	 * Return whether many callers have timed out for this obstacle, one of them with at
-	 * least the wait time of this caller and, for a busy lock, with its key.
+	 * Return whether a caller is likely to time out, too. That is so if the timeouts for
+	 * the obstacle have reached the {@link #threshold}, and one of them had at least this
+	 * caller's wait time and, for a busy lock, its key.
 	 */
-	boolean areManyBefore(Caller caller, Obstacle obstacle) {
+	boolean predictsTimeout(Caller caller, Obstacle obstacle) {
 		Long waitTime = this.longest.get(Cause.of(obstacle, caller));
 		return waitTime != null && caller.waitsAtMost(waitTime);
 	}

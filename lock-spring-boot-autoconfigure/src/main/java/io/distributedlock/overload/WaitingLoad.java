@@ -14,21 +14,21 @@ import io.distributedlock.watch.Obstacle;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The thread guard's waiters: the threads of the web server that wait for locks. They
- * count as many while they occupy half of all threads. Times are those of the monotonic
- * clock.
+ * Tracks the load that waiting for locks puts on the threads of a web server. The load is
+ * <em>high</em> once half of all threads wait, and only then may callers be refused.
+ * Times are those of the monotonic clock.
  * <p>
  * A burst or a failover looks like an overload until it ends, so a caller may be refused
  * only after a whole wait time has proved too short: either many callers have
  * {@link Timeouts timed out} for the same cause, or the {@link RequestQueue} grows and
  * its requests wait that long for a thread.
  */
-final class Waiters {
+final class WaitingLoad {
 
 	/**
-	 * Waiters stop counting as many when they have occupied less than half of the threads
-	 * for this long. Waiters that arrived together also leave together, and that short
-	 * gap must not reset the guard.
+	 * A high load ends only after fewer than half of the threads have been waiting for
+	 * this long. Callers that arrived together also leave together, and the short gap
+	 * until the next ones arrive must not reset the guard.
 	 */
 	private static final long END_DELAY = Duration.ofSeconds(1).toNanos();
 
@@ -44,23 +44,23 @@ final class Waiters {
 
 	private final RequestQueue queue;
 
-	private volatile State state = State.FEW;
+	private volatile State state = State.LOW;
 
-	private long lastManyAt;
+	private long lastHighAt;
 
 	/**
 	 * Since when the server has been backed up. Each warning resets this time.
 	 */
 	private long backedUpSince;
 
-	Waiters(int threads, long now) {
+	WaitingLoad(int threads, long now) {
 		this.halfOfThreads = Math.max(threads / 2, 1);
 		this.timeouts = new Timeouts(threads, now);
 		this.queue = new RequestQueue(now);
 	}
 
-	boolean areMany() {
-		return this.state != State.FEW;
+	boolean isHigh() {
+		return this.state != State.LOW;
 	}
 
 	synchronized boolean contains(Caller caller) {
@@ -70,17 +70,17 @@ final class Waiters {
 	/**
 	 * Add a caller that begins to wait.
 	 * @param permitted the obstacles for which it may ever be refused
-	 * @return whether the waiters have just become many, and so must be {@link #review
+	 * @return whether the load has just become high, and so must be {@link #review
 	 * reviewed} from now on
 	 */
 	synchronized boolean add(Caller caller, Set<Obstacle> permitted, long now) {
 		this.callers.put(caller, permitted);
 		this.timeouts.waits(caller);
-		if (areMany() || this.callers.size() < this.halfOfThreads) {
+		if (isHigh() || this.callers.size() < this.halfOfThreads) {
 			return false;
 		}
-		this.state = State.MANY;
-		this.lastManyAt = now;
+		this.state = State.HIGH;
+		this.lastHighAt = now;
 		this.backedUpSince = now;
 		this.queue.restart(now);
 		return true;
@@ -92,7 +92,7 @@ final class Waiters {
 	 */
 	synchronized void remove(Caller caller, @Nullable Obstacle obstacle, long now) {
 		if (this.callers.size() >= this.halfOfThreads) {
-			this.lastManyAt = now;
+			this.lastHighAt = now;
 		}
 		this.callers.remove(caller);
 		if (obstacle != null) {
@@ -104,9 +104,9 @@ final class Waiters {
 	}
 
 	/**
-	 * Take note of the server's queue, and of whether the waiters have become few again.
+	 * Record the state of the server's queue, and check whether the high load has ended.
 	 * @param delay for how long a request has been waiting for a thread
-	 * @return whether they are still many
+	 * @return whether the load is still high
 	 */
 	synchronized boolean review(ServerThreads threads, long delay, long now) {
 		this.timeouts.update(now);
@@ -114,11 +114,11 @@ final class Waiters {
 		if (!this.queue.isBackedUp()) {
 			this.backedUpSince = now;
 		}
-		if (this.callers.size() < this.halfOfThreads && now - this.lastManyAt >= END_DELAY
+		if (this.callers.size() < this.halfOfThreads && now - this.lastHighAt >= END_DELAY
 				&& !this.queue.hasRecentRefusals()) {
-			this.state = State.FEW;
+			this.state = State.LOW;
 		}
-		return areMany();
+		return isHigh();
 	}
 
 	/**
@@ -135,7 +135,7 @@ final class Waiters {
 			Caller caller = each.getKey();
 			Set<Obstacle> obstacles = EnumSet.noneOf(Obstacle.class);
 			for (Obstacle obstacle : each.getValue()) {
-				if (this.timeouts.areManyBefore(caller, obstacle)
+				if (this.timeouts.predictsTimeout(caller, obstacle)
 						|| (obstacle == Obstacle.BUSY_LOCK && this.queue.permitsRefusal(caller, now))) {
 					obstacles.add(obstacle);
 				}
@@ -153,14 +153,14 @@ final class Waiters {
 
 	/**
 	 * Record that a caller was refused.
-	 * @return whether it is the first one since the waiters became many
+	 * @return whether it is the first one since the load became high
 	 */
 	synchronized boolean refused(Caller caller, Obstacle obstacle, long now) {
-		this.lastManyAt = now;
+		this.lastHighAt = now;
 		if (obstacle == Obstacle.BUSY_LOCK) {
 			this.queue.refused(caller, now);
 		}
-		boolean first = this.state == State.MANY;
+		boolean first = this.state == State.HIGH;
 		if (first) {
 			this.state = State.REFUSING;
 		}
@@ -171,7 +171,7 @@ final class Waiters {
 	 * Find out whether waiters have backed up the server for a whole wait time, in spite
 	 * of any refusals. After it has returned a key, this method returns null for another
 	 * wait time.
-	 * @return the key for which most of them wait, or null if they have not
+	 * @return the key for which most callers wait, or null if no warning is due
 	 */
 	synchronized @Nullable String takeKeyToWarnOf(long now) {
 		long backedUpFor = now - this.backedUpSince;
@@ -199,7 +199,7 @@ final class Waiters {
 
 	private enum State {
 
-		FEW, MANY, REFUSING
+		LOW, HIGH, REFUSING
 
 	}
 
