@@ -68,10 +68,10 @@ final class Reloader {
 		}
 		try {
 			if (connected) {
-				reloadNamed(due, code);
+				doReloadUpFront(due, code);
 			}
 			else {
-				this.transaction.withBorrowedConnection(() -> reloadNamed(due, code));
+				this.transaction.withBorrowedConnection(() -> doReloadUpFront(due, code));
 			}
 		}
 		finally {
@@ -79,8 +79,8 @@ final class Reloader {
 		}
 	}
 
-	private void reloadNamed(List<TrackedEntity> due, LockedCode code) {
-		Runnable reload = () -> reload(due, Reason.NAMED, null, code);
+	private void doReloadUpFront(List<TrackedEntity> due, LockedCode code) {
+		Runnable reload = () -> reload(due, Reason.UP_FRONT, null, code);
 		if (due.stream().allMatch(this::isFromThisTransaction)) {
 			reload.run();
 		}
@@ -194,7 +194,7 @@ final class Reloader {
 				}
 			}
 			try {
-				if (reason != Reason.NAMED) {
+				if (reason != Reason.UP_FRONT) {
 					LoadedEntity.reloadCollections(current.values(), query);
 				}
 			}
@@ -213,8 +213,8 @@ final class Reloader {
 
 	private void noteReload(TrackedEntity entity, LoadedEntity before, Reason reason, LockedCode code,
 			Supplier<String> schema) {
-		if (reason == Reason.NAMED && !isFromThisTransaction(entity)) {
-			entity.reloadedEarly(before, code, schema.get());
+		if (reason == Reason.UP_FRONT && !isFromThisTransaction(entity)) {
+			entity.reloadedUpFront(before, code, schema.get());
 		}
 		else if (this.session.isTransactionInProgress() && !entity.keepsRow(before)) {
 			entity.confirmed();
@@ -248,7 +248,7 @@ final class Reloader {
 	private Map<TrackedEntity, Boolean> compare(List<TrackedEntity> group, Reason reason, boolean queried,
 			Map<TrackedEntity, String> problems) {
 		TrackedEntity first = group.get(0);
-		if (group.size() == 1 && (reason == Reason.READ || (reason == Reason.NAMED && first.inspect().isFlat()))
+		if (group.size() == 1 && (reason == Reason.READ || (reason == Reason.UP_FRONT && first.inspect().isFlat()))
 				&& !LoadedEntity.hasTransientFields(first.instance().getClass())) {
 			return Map.of(first, true);
 		}
@@ -265,7 +265,7 @@ final class Reloader {
 									+ "since. Find it by its id inside the lock.")
 								.formatted(entity.type().getEntityName()));
 				}
-				else if (reason != Reason.NAMED
+				else if (reason != Reason.UP_FRONT
 						|| (row != null && loaded.hasElementsOf(row) && !loaded.differsInSettableEmbeddable(row))) {
 					// After a query, reload the row also if only a collection differs.
 					// The repeated query fills a collection only after its owner was
@@ -311,7 +311,7 @@ final class Reloader {
 		 * The call names it. Its version and its collections stay as they are, and so
 		 * does an embeddable that the caller can write to.
 		 */
-		NAMED,
+		UP_FRONT,
 
 		/**
 		 * The code finds or queries it, and gets what a new session would.

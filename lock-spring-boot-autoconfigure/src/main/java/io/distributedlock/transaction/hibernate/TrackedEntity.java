@@ -291,10 +291,11 @@ final class TrackedEntity {
 	}
 
 	/**
-	 * Note that the entity was reloaded before its transaction could set a tenant.
+	 * Note that the entity was reloaded up front, before its transaction could set a
+	 * tenant.
 	 * @param before the entity as it was
 	 */
-	void reloadedEarly(LoadedEntity before, LockedCode code, String schema) {
+	void reloadedUpFront(LoadedEntity before, LockedCode code, String schema) {
 		if (this.unconfirmed == null) {
 			this.unconfirmed = new UnconfirmedReload(this.session, code);
 		}

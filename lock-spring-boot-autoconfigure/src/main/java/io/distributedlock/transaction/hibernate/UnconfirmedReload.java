@@ -15,9 +15,10 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * The reloads of a named entity that ran before its transaction could set a tenant. Such
- * a read proves nothing about what the transaction will see: it may have found the row of
- * the default schema. So it is checked when a transaction finds or writes the entity.
+ * The up-front reloads of an entity that ran before its transaction could set a tenant.
+ * Such a read proves nothing about what the transaction will see: it may have found the
+ * row of the default schema. So it is checked when a transaction finds or writes the
+ * entity.
  * <p>
  * Another schema proves that the reload has read another row. If the row has a value that
  * a reload has replaced, that is only a suspicion, because the application may have set
