@@ -12,8 +12,8 @@ import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the end of a run when the store replies again, and warns if it has to give up.
- * The caller of the job does not wait for that, as it may be the only thread of the
+ * Writes the outcome of a run when the store replies again, and warns if it has to give
+ * up. The caller of the job does not wait for that, as it may be the only thread of the
  * scheduler.
  */
 final class LateOutcomeWriter {
@@ -24,12 +24,12 @@ final class LateOutcomeWriter {
 	private static final long PAUSE = TimeUnit.MILLISECONDS.toNanos(250);
 
 	/**
-	 * The ends that are not written yet, each with the reason.
+	 * The outcomes that are not written yet, each with the reason.
 	 */
 	private final Map<RecordCopy, String> unwritten = new ConcurrentHashMap<>();
 
 	/**
-	 * Keeps a shutdown and a failed attempt from warning of the same end.
+	 * Keeps a shutdown and a failed attempt from warning of the same outcome.
 	 */
 	private final ReentrantLock givingUp = new ReentrantLock();
 
@@ -40,27 +40,27 @@ final class LateOutcomeWriter {
 	}
 
 	/**
-	 * Add an end whose first write has failed.
+	 * Add an outcome whose first write has failed.
 	 * @param deadline when to give up, by the monotonic clock
 	 * @param failure why the write has failed, or null if the lock was not held
 	 */
-	void add(RecordCopy end, long deadline, @Nullable Throwable failure) {
-		this.unwritten.put(end, reason(failure));
-		writeLater(end, deadline);
+	void add(RecordCopy outcome, long deadline, @Nullable Throwable failure) {
+		this.unwritten.put(outcome, reason(failure));
+		writeLater(outcome, deadline);
 	}
 
 	@SuppressWarnings("FutureReturnValueIgnored")
-	private void writeLater(RecordCopy end, long deadline) {
-		if (this.nanoTime.getAsLong() - deadline >= 0 || !end.requests().isRunning()) {
-			giveUp(end);
+	private void writeLater(RecordCopy outcome, long deadline) {
+		if (this.nanoTime.getAsLong() - deadline >= 0 || !outcome.requests().isRunning()) {
+			giveUp(outcome);
 			return;
 		}
-		LockTimer.SHARED.scheduleWithRetry(() -> end.restore().whenComplete((written, failure) -> {
+		LockTimer.SHARED.scheduleWithRetry(() -> outcome.restore().whenComplete((written, failure) -> {
 			if (failure == null && written) {
-				this.unwritten.remove(end);
+				this.unwritten.remove(outcome);
 			}
-			else if (this.unwritten.replace(end, reason(failure)) != null) {
-				writeLater(end, deadline);
+			else if (this.unwritten.replace(outcome, reason(failure)) != null) {
+				writeLater(outcome, deadline);
 			}
 		}), PAUSE);
 	}
@@ -70,20 +70,20 @@ final class LateOutcomeWriter {
 	}
 
 	/**
-	 * Give up all ends now, because the JVM may end before their next attempt.
+	 * Give up all outcomes now, because the JVM may end before their next attempt.
 	 */
 	void report() {
 		this.unwritten.keySet().forEach(this::giveUp);
 	}
 
-	private void giveUp(RecordCopy end) {
+	private void giveUp(RecordCopy outcome) {
 		this.givingUp.lock();
 		try {
-			String reason = this.unwritten.get(end);
+			String reason = this.unwritten.get(outcome);
 			if (reason != null) {
 				logger.warn("The end of job '%s' was not recorded, so the run may show as died: %s"
-					.formatted(end.requests().key(), reason));
-				this.unwritten.remove(end);
+					.formatted(outcome.requests().key(), reason));
+				this.unwritten.remove(outcome);
 			}
 		}
 		finally {
