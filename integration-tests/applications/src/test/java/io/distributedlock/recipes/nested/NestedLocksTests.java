@@ -1,4 +1,4 @@
-package io.distributedlock.recipes.payment;
+package io.distributedlock.recipes.nested;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -20,13 +20,14 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Counts the money after many payments at the same time.
+ * Tests that no update is lost if a locked transaction calls other locked methods, by
+ * counting the money after many concurrent payments.
  */
 @SpringBootTest(webEnvironment = SpringBootTest.WebEnvironment.NONE,
 		properties = { "distributed-lock.store=memory", "distributed-lock.wait-time=60s",
 				"spring.datasource.generate-unique-name=true" })
 @Tag("full")
-class PaymentsTests {
+class NestedLocksTests {
 
 	private static final int THREADS = 8;
 

@@ -1,4 +1,4 @@
-package io.distributedlock.recipes.payment;
+package io.distributedlock.recipes.nested;
 
 import io.distributedlock.DistributedLock;
 
