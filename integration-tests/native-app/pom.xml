@@ -11,7 +11,7 @@
 		<relativePath />
 	</parent>
 	<groupId>com.example</groupId>
-	<artifactId>pair</artifactId>
+	<artifactId>native-checks</artifactId>
 	<version>1</version>
 
 	<dependencies>

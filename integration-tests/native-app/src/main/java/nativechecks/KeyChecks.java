@@ -1,4 +1,4 @@
-package pair;
+package nativechecks;
 
 import java.math.BigDecimal;
 import java.time.OffsetDateTime;
@@ -40,14 +40,14 @@ class KeyChecks {
 	}
 
 	void check() {
-		Pair.expect("a property", this.keys.of("acme", new Order(7)), "order::acme:7");
-		Pair.expect("a record", this.keys.of(new Price(AMOUNT)), "price::Price[amount=1.5]");
-		Pair.expect("an entry of a map", this.keys.of(Map.of("a", "x")), "map::x");
-		Pair.expect("a member of an interface", this.keys.of(new Debit("d")), "command::d");
-		Pair.expect("the method and an element", this.keys.of(List.of(4L)), "list::of:4");
+		NativeChecks.expect("a property", this.keys.of("acme", new Order(7)), "order::acme:7");
+		NativeChecks.expect("a record", this.keys.of(new Price(AMOUNT)), "price::Price[amount=1.5]");
+		NativeChecks.expect("an entry of a map", this.keys.of(Map.of("a", "x")), "map::x");
+		NativeChecks.expect("a member of an interface", this.keys.of(new Debit("d")), "command::d");
+		NativeChecks.expect("the method and an element", this.keys.of(List.of(4L)), "list::of:4");
 		Booking booking = new Booking(AMOUNT, OffsetDateTime.parse("2030-01-05T10:00+01:00"),
 				new LinkedHashSet<>(List.of("b", "a")));
-		Pair.expect("a record in a LockSpec", LockSpec.of("room", booking).key(),
+		NativeChecks.expect("a record in a LockSpec", LockSpec.of("room", booking).key(),
 				"room::Booking[amount=1.5, start=2030-01-05T09:00:00Z, seats=[a, b]]");
 
 		// .ci/native expects one warning for these from the image, and none from the JVM

@@ -1,4 +1,4 @@
-package pair;
+package nativechecks;
 
 import java.util.Arrays;
 import java.util.Objects;
@@ -39,9 +39,9 @@ class LockChecks {
 
 	private void counterIsExactOnlyWithTheLock() throws InterruptedException {
 		repeatTogether(() -> this.locked.patiently(() -> increment("locked")));
-		Pair.expect("the counter with the lock", read("locked"), 2 * CALLS);
+		NativeChecks.expect("the counter with the lock", read("locked"), 2 * CALLS);
 		repeatTogether(() -> increment("unlocked"));
-		Pair.expect("it is too low without the lock, at " + read("unlocked"), read("unlocked") < 2 * CALLS, true);
+		NativeChecks.expect("it is too low without the lock, at " + read("unlocked"), read("unlocked") < 2 * CALLS, true);
 	}
 
 	private void repeatTogether(Work work) throws InterruptedException {
@@ -71,7 +71,7 @@ class LockChecks {
 		}
 		else {
 			this.partner.meet();
-			Pair.expect("a wait that is longer than the ttl", outcome(() -> this.locked.withShortTtl(Work.NONE)),
+			NativeChecks.expect("a wait that is longer than the ttl", outcome(() -> this.locked.withShortTtl(Work.NONE)),
 					"LockNotAcquiredException");
 			this.partner.meet();
 		}
@@ -93,7 +93,7 @@ class LockChecks {
 		Arrays.sort(delays);
 		long median = delays[delays.length / 2];
 		// A waiter that gets no message asks again after a second
-		Pair.expect("a waiter is woken, after " + median + " ms", median < 250, true);
+		NativeChecks.expect("a waiter is woken, after " + median + " ms", median < 250, true);
 	}
 
 	private void awaitWaiter() throws InterruptedException {
@@ -105,10 +105,10 @@ class LockChecks {
 
 	private void duplicateIsRefused() throws InterruptedException {
 		if (this.partner.follows()) {
-			Pair.expect("the first call", outcome(() -> this.locked.once(42)), "ran");
+			NativeChecks.expect("the first call", outcome(() -> this.locked.once(42)), "ran");
 		}
 		this.partner.meet();
-		Pair.expect("its duplicate", outcome(() -> this.locked.once(42)), "DuplicateCallException");
+		NativeChecks.expect("its duplicate", outcome(() -> this.locked.once(42)), "DuplicateCallException");
 	}
 
 	private static String outcome(Work call) throws InterruptedException {

@@ -1,4 +1,4 @@
-package pair;
+package nativechecks;
 
 import java.time.Instant;
 import java.util.List;
@@ -42,11 +42,11 @@ class JobChecks {
 				// 0 stands for a run without a due time
 				.filter((due) -> due == 0 || expected.contains(due))
 				.toList();
-			Pair.expect("the due times of the job '" + job + "'", runs, expected);
+			NativeChecks.expect("the due times of the job '" + job + "'", runs, expected);
 		}
 		// Otherwise the follower could hide that the leader runs no jobs
 		if (this.partner.follows()) {
-			Pair.expect("the jobs that the leader has run", this.jobs.ranHere(), Set.copyOf(Jobs.NAMES));
+			NativeChecks.expect("the jobs that the leader has run", this.jobs.ranHere(), Set.copyOf(Jobs.NAMES));
 		}
 	}
 

@@ -1,4 +1,4 @@
-package pair;
+package nativechecks;
 
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -9,10 +9,10 @@ import org.springframework.context.ConfigurableApplicationContext;
  * same steps, and one has {@code --leads=true}.
  */
 @SpringBootApplication(proxyBeanMethods = false)
-public class Pair {
+public class NativeChecks {
 
 	public static void main(String[] args) throws InterruptedException {
-		try (ConfigurableApplicationContext context = SpringApplication.run(Pair.class, args)) {
+		try (ConfigurableApplicationContext context = SpringApplication.run(NativeChecks.class, args)) {
 			context.getBean(KeyChecks.class).check();
 			context.getBean(LockChecks.class).check();
 			context.getBean(JobChecks.class).check();

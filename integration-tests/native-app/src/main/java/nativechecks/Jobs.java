@@ -1,4 +1,4 @@
-package pair;
+package nativechecks;
 
 import java.time.Clock;
 import java.time.Duration;
