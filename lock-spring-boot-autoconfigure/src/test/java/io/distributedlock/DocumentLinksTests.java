@@ -41,6 +41,7 @@ class DocumentLinksTests {
 	void everyRelativeLinkHasATarget() throws IOException {
 		List<Path> pages = files(ROOT, 1, ".md");
 		pages.addAll(files(ROOT.resolve(".github"), 1, ".md"));
+		pages.addAll(files(ROOT.resolve("integration-tests"), 1, ".md"));
 		pages.addAll(files(ROOT.resolve("docs"), 3, ".md"));
 		int links = 0;
 		for (Path page : pages) {
