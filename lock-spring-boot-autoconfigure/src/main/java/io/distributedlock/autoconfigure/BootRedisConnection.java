@@ -91,7 +91,7 @@ final class BootRedisConnection {
 	}
 
 	/**
-	 * Return the configured master and replicas, or null if there are none. A connection
+	 * Return the configured primary and replicas, or null if there are none. A connection
 	 * factory does not reveal them.
 	 * @param factory the connection factory
 	 */

@@ -58,7 +58,7 @@ final class ClockJump {
 			""";
 
 	/**
-	 * Errors of a server that is not a master, or not part of a working Cluster.
+	 * Errors of a server that is not a primary, or not part of a working Cluster.
 	 */
 	private static final List<String> NO_MASTER = List.of("READONLY", "CLUSTERDOWN", "cluster is down",
 			"non local key");

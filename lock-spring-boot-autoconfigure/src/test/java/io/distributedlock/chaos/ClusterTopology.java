@@ -12,7 +12,7 @@ import io.distributedlock.testsupport.RespException;
 import io.distributedlock.testsupport.ServerFault;
 
 /**
- * A Redis Cluster of three masters and three replicas.
+ * A Redis Cluster of three primaries and three replicas.
  */
 final class ClusterTopology implements Topology {
 
@@ -86,7 +86,7 @@ final class ClusterTopology implements Topology {
 			Roles.awaitFailover(() -> Roles.isMaster(replica));
 		}
 		catch (RespException ex) {
-			// Soon after a failover, the replica may not know its master yet
+			// Soon after a failover, the replica may not know its primary yet
 		}
 		return () -> {
 		};

@@ -11,7 +11,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 
 /**
- * Knows which of several servers are masters.
+ * Knows which of several servers are primaries.
  */
 final class Roles {
 

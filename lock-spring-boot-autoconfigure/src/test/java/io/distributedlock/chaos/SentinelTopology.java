@@ -12,7 +12,7 @@ import io.distributedlock.testsupport.RespException;
 import io.distributedlock.testsupport.ServerFault;
 
 /**
- * A master and a replica, which take turns, and three Sentinels.
+ * A primary and a replica, which take turns, and three Sentinels.
  */
 final class SentinelTopology implements Topology {
 

@@ -46,7 +46,7 @@ final class ServerWatch implements AutoCloseable {
 	/**
 	 * Begin to watch.
 	 * @param servers the servers, which are all healthy
-	 * @param masters how many of them are masters
+	 * @param masters how many of them are primaries
 	 * @param ttl how long a holder may go on after a server has forgotten its lock
 	 */
 	ServerWatch(List<RedisServerProcess> servers, int masters, Duration ttl) {
@@ -115,7 +115,7 @@ final class ServerWatch implements AutoCloseable {
 
 	/**
 	 * Return whether all servers have been checked since the last change, and the number
-	 * of masters is right.
+	 * of primaries is right.
 	 */
 	private boolean isSettled() {
 		return this.looks.values().stream().allMatch((look) -> look.begin() > this.lastChange)
@@ -154,7 +154,7 @@ final class ServerWatch implements AutoCloseable {
 	 * @param begin when the server was asked
 	 * @param end when the server had replied
 	 * @param state a value that changes when the server may have forgotten locks
-	 * @param master whether it is a master
+	 * @param master whether it is a primary
 	 */
 	private record Look(long begin, long end, String state, boolean master) {
 

@@ -15,7 +15,7 @@ interface Topology extends AutoCloseable {
 	List<RedisServerProcess> servers();
 
 	/**
-	 * Return how many of the servers are masters when all servers are healthy.
+	 * Return how many of the servers are primaries when all servers are healthy.
 	 */
 	int masters();
 

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * The contracts hold on a Cluster of three masters.
+ * The contracts hold on a Cluster of three primaries.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ClusterContractIntegrationTests {

@@ -37,7 +37,7 @@ import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
 
 /**
- * Tests for a Cluster in which one master cannot be reached.
+ * Tests for a Cluster in which one primary cannot be reached.
  */
 @Timeout(60)
 @Tag("full")
@@ -46,7 +46,7 @@ class ClusterOutageIntegrationTests {
 	private static final Duration TTL = Duration.ofSeconds(3);
 
 	/**
-	 * The store waits for a master for a sixth of it, which is less than the time after
+	 * The store waits for a primary for a sixth of it, which is less than the time after
 	 * which a silent connection is closed.
 	 */
 	private static final Duration LONG_TTL = Duration.ofMillis(4500);
@@ -92,7 +92,7 @@ class ClusterOutageIntegrationTests {
 
 	/**
 	 * Use a store that leaves a silent connection open, so that only its time limit for a
-	 * master can end a renewal.
+	 * primary can end a renewal.
 	 */
 	private void keepSilentConnections() throws Exception {
 		this.store.stop();
@@ -191,7 +191,7 @@ class ClusterOutageIntegrationTests {
 	}
 
 	/**
-	 * Acquire several locks, so that one batch renews locks of different masters.
+	 * Acquire several locks, so that one batch renews locks of different primaries.
 	 */
 	private static List<LockLease> acquire(RedisLockTemplate template, RedisServerProcess node) {
 		return IntStream.range(10, 30)

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * The contracts hold on a master with a replica.
+ * The contracts hold on a primary with a replica.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class MasterReplicaContractIntegrationTests {

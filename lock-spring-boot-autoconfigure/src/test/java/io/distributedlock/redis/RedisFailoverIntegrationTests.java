@@ -32,7 +32,7 @@ import org.springframework.context.ApplicationContext;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for locks after another server has become the master, with each kind of
+ * Tests for locks after another server has become the primary, with each kind of
  * configuration.
  */
 @Timeout(60)

@@ -27,13 +27,13 @@ import org.junit.jupiter.api.Timeout;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for hand-over with replicas, to which a master forwards published messages.
+ * Tests for hand-over with replicas, to which a primary forwards published messages.
  */
 @Timeout(60)
 class ReplicatedHandOverIntegrationTests {
 
 	/**
-	 * This happens after a failover, when the waiter still listens to the former master.
+	 * This happens after a failover, when the waiter still listens to the former primary.
 	 */
 	@Test
 	void waiterThatListensOnAReplicaIsOnlyToldToAsk() {
@@ -60,7 +60,7 @@ class ReplicatedHandOverIntegrationTests {
 	}
 
 	/**
-	 * With static nodes, waiters must listen to the node that is the master.
+	 * With static nodes, waiters must listen to the node that is the primary.
 	 */
 	@Test
 	@Tag("full")

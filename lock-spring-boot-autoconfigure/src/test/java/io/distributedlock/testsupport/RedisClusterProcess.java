@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
 /**
- * A Redis Cluster of three masters, with or without replicas.
+ * A Redis Cluster of three primaries, with or without replicas.
  */
 public final class RedisClusterProcess implements AutoCloseable {
 
@@ -27,7 +27,7 @@ public final class RedisClusterProcess implements AutoCloseable {
 	}
 
 	/**
-	 * Start a cluster of masters only and wait until it serves all slots.
+	 * Start a cluster of primaries only and wait until it serves all slots.
 	 * @param extraArguments further options of all nodes
 	 * @return the running cluster, to be closed by the caller
 	 */
@@ -36,8 +36,8 @@ public final class RedisClusterProcess implements AutoCloseable {
 	}
 
 	/**
-	 * Start a cluster in which each master has a replica, which soon takes over if the
-	 * master dies.
+	 * Start a cluster in which each primary has a replica, which soon takes over if the
+	 * primary dies.
 	 * @param extraArguments further options of all nodes
 	 * @return the running cluster, to be closed by the caller
 	 */
@@ -134,7 +134,7 @@ public final class RedisClusterProcess implements AutoCloseable {
 	}
 
 	/**
-	 * Return the replicas, in the order of their masters.
+	 * Return the replicas, in the order of their primaries.
 	 * @return the nodes that were replicas at startup
 	 */
 	public List<RedisServerProcess> replicas() {
@@ -144,7 +144,7 @@ public final class RedisClusterProcess implements AutoCloseable {
 	/**
 	 * Return which of the {@link #masters()} had a key at startup.
 	 * @param key the key
-	 * @return the master
+	 * @return the primary
 	 */
 	public RedisServerProcess masterOf(String key) {
 		long slot = (Long) Objects.requireNonNull(this.nodes.get(0).cli("CLUSTER", "KEYSLOT", key));

@@ -15,12 +15,12 @@ import org.awaitility.Awaitility;
 import org.springframework.util.FileSystemUtils;
 
 /**
- * A master, a replica, and Sentinels that soon replace the master if it dies.
+ * A primary, a replica, and Sentinels that soon replace the primary if it dies.
  */
 public final class RedisSentinelProcess implements AutoCloseable {
 
 	/**
-	 * The name under which the Sentinels know the master.
+	 * The name under which the Sentinels know the primary.
 	 */
 	public static final String MASTER_NAME = "mymaster";
 
@@ -40,7 +40,7 @@ public final class RedisSentinelProcess implements AutoCloseable {
 	/**
 	 * Start all servers and wait until the Sentinels know each other and the replica.
 	 * @param sentinelCount the number of Sentinels
-	 * @param extraArguments further options of the master and the replica
+	 * @param extraArguments further options of the primary and the replica
 	 * @return the running servers, to be closed by the caller
 	 */
 	public static RedisSentinelProcess start(int sentinelCount, String... extraArguments) {
@@ -93,8 +93,8 @@ public final class RedisSentinelProcess implements AutoCloseable {
 	}
 
 	/**
-	 * Return the server that was the master at startup.
-	 * @return the first master
+	 * Return the server that was the primary at startup.
+	 * @return the first primary
 	 */
 	public RedisServerProcess master() {
 		return this.servers.master();
@@ -113,7 +113,7 @@ public final class RedisSentinelProcess implements AutoCloseable {
 	}
 
 	/**
-	 * Return the port of the server that is the master according to the first Sentinel.
+	 * Return the port of the server that is the primary according to the first Sentinel.
 	 * @return the port
 	 */
 	public int currentMasterPort() {

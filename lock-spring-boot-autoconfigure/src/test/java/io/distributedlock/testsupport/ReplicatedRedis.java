@@ -8,7 +8,7 @@ import java.util.List;
 import org.awaitility.Awaitility;
 
 /**
- * A master and a replica that follows it.
+ * A primary and a replica that follows it.
  */
 public final class ReplicatedRedis implements AutoCloseable {
 
@@ -46,7 +46,7 @@ public final class ReplicatedRedis implements AutoCloseable {
 	}
 
 	/**
-	 * Return options, among them one that lets a master serve replicas at once. After a
+	 * Return options, among them one that lets a primary serve replicas at once. After a
 	 * diskless sync, the default of newer servers, the first writes may arrive late.
 	 */
 	static String[] replicable(String[] arguments, String... more) {

@@ -127,7 +127,7 @@ public enum ServerFault {
 	},
 
 	/**
-	 * Is the replica of a master that cannot be reached. Not in a cluster, and not where
+	 * Is the replica of a primary that cannot be reached. Not in a cluster, and not where
 	 * Sentinels watch.
 	 */
 	READ_ONLY {

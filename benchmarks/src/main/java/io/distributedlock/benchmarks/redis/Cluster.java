@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import io.lettuce.core.cluster.SlotHash;
 
 /**
- * A Redis Cluster of three masters, started when it is first needed.
+ * A Redis Cluster of three primaries, started when it is first needed.
  */
 public final class Cluster implements AutoCloseable {
 
@@ -24,14 +24,14 @@ public final class Cluster implements AutoCloseable {
 
 	/**
 	 * Create a Cluster, not started.
-	 * @param settings the settings of each master
+	 * @param settings the settings of each primary
 	 */
 	public Cluster(ServerSettings settings) {
 		this.settings = settings;
 	}
 
 	/**
-	 * Return the masters.
+	 * Return the primaries.
 	 * @return the running servers
 	 */
 	public List<RedisServer> masters() {

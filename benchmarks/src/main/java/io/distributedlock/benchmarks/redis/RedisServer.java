@@ -177,7 +177,7 @@ public final class RedisServer implements AutoCloseable {
 	}
 
 	/**
-	 * Return whether this is a master of a Cluster.
+	 * Return whether this is a primary of a Cluster.
 	 * @return whether it is
 	 */
 	public boolean isInCluster() {

@@ -16,7 +16,7 @@ public enum Topology {
 	SENTINEL,
 
 	/**
-	 * In a Cluster of three masters.
+	 * In a Cluster of three primaries.
 	 */
 	CLUSTER
 

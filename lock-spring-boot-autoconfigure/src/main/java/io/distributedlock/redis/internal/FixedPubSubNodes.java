@@ -10,7 +10,7 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One Redis, the master that Sentinel names, or a static set of nodes.
+ * One Redis, the primary that Sentinel names, or a static set of nodes.
  *
  * @since 0.1.0
  * @hidden
