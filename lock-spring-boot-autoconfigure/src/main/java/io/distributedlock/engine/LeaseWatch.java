@@ -47,7 +47,7 @@ final class LeaseWatch {
 	/**
 	 * The most leases in one renewal. A longer script would delay all other commands.
 	 */
-	private static final int BATCH_SIZE = 200;
+	static final int BATCH_SIZE = 200;
 
 	private static final long INTERVAL = Duration.ofMillis(500).toNanos();
 
@@ -81,6 +81,8 @@ final class LeaseWatch {
 
 	private final Sweep sweep;
 
+	private final UnansweredChecks checks;
+
 	private volatile long visitedAt;
 
 	private volatile long interval = INTERVAL;
@@ -101,6 +103,7 @@ final class LeaseWatch {
 		this.longHold = (longHold != null) ? longHold.toNanos() : Long.MAX_VALUE;
 		this.visitedAt = services.clock().nanoTime();
 		this.sweep = new Sweep(services.timer(), services.clock()::nanoTime, this::visitAll);
+		this.checks = new UnansweredChecks(services, this::checkBatch);
 	}
 
 	/**
@@ -191,7 +194,7 @@ final class LeaseWatch {
 		}
 	}
 
-	private static void forEachBatch(List<HeldLease> leases, Consumer<List<HeldLease>> action) {
+	static void forEachBatch(List<HeldLease> leases, Consumer<List<HeldLease>> action) {
 		for (int from = 0; from < leases.size(); from += BATCH_SIZE) {
 			action.accept(leases.subList(from, Math.min(from + BATCH_SIZE, leases.size())));
 		}
@@ -428,7 +431,7 @@ final class LeaseWatch {
 	 * been missed.
 	 */
 	void checkAll() {
-		check(this.queues.leases());
+		this.checks.check(this.queues.leases());
 	}
 
 	/**
@@ -442,18 +445,25 @@ final class LeaseWatch {
 		return Futures.allOf(checks.stream());
 	}
 
-	private CompletableFuture<Boolean> checkBatch(List<HeldLease> batch) {
+	/**
+	 * Check leases, and return those about which the store has not answered.
+	 */
+	private CompletableFuture<List<HeldLease>> checkBatch(List<HeldLease> batch) {
 		long sentAt = this.clock.nanoTime();
 		int gaps = this.clock.gaps();
 		// The store has to keep each lock for as long as its holder trusts the lease
 		List<LeaseRequest> requests = batch.stream().map((lease) -> lease.checkRequest(sentAt)).toList();
 		return renewOrLose(batch, requests).handle((replies, failure) -> {
-			for (int i = 0; failure == null && i < batch.size(); i++) {
-				if (replies.get(i) == RenewReply.RENEWED) {
+			List<HeldLease> unanswered = new ArrayList<>();
+			for (int i = 0; i < batch.size(); i++) {
+				if (failure != null || replies.get(i) == RenewReply.UNKNOWN) {
+					unanswered.add(batch.get(i));
+				}
+				else if (replies.get(i) == RenewReply.RENEWED) {
 					batch.get(i).confirmedAfterGaps(gaps);
 				}
 			}
-			return failure == null;
+			return unanswered;
 		}).toCompletableFuture();
 	}
 
