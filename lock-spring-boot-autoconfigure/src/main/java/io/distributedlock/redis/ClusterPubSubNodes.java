@@ -15,9 +15,9 @@ import io.lettuce.core.resource.ClientResources;
 
 /**
  * Provides a Pub/Sub connection to every node of a Cluster. A script that publishes a
- * message counts only the subscribers on its own node, the master of the lock, so this
+ * message counts only the subscribers on its own node, the primary of the lock, so this
  * instance must subscribe there. Replicas are included because any of them may become a
- * master. Redis forwards a message to all other nodes, so it arrives once from each.
+ * primary. Redis forwards a message to all other nodes, so it arrives once from each.
  */
 final class ClusterPubSubNodes implements PubSubNodes {
 

@@ -23,7 +23,7 @@ import io.lettuce.core.cluster.SlotHash;
 
 /**
  * The slots of a Cluster. A script sees the keys of one slot only, so a request about
- * many locks becomes one request for each slot. The replies of the other masters count
+ * many locks becomes one request for each slot. The replies of the other primaries count
  * even if one is dead or hung.
  */
 final class ClusterSlots {

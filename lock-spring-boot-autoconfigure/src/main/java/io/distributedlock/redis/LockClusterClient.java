@@ -25,12 +25,12 @@ import io.netty.util.concurrent.EventExecutor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Cluster client that finds a promoted replica without waiting for the master it
+ * Cluster client that finds a promoted replica without waiting for the primary it
  * replaces. Lettuce reads the topology only after several failed attempts to reconnect,
  * and then waits for every node, including the silent one.
  * <p>
  * While there are signs of trouble, this client polls the nodes in turn, at the
- * {@link ClusterPace}. It adopts the first view in which slots have a master with a
+ * {@link ClusterPace}. It adopts the first view in which slots have a primary with a
  * higher epoch, and otherwise the nodes and addresses of any view that is not older. A
  * failed node without slots is left out until it is back, so that its connections are
  * closed instead of being retried for good. A healthy Cluster is not polled.
@@ -77,7 +77,7 @@ final class LockClusterClient extends RedisClusterClient {
 	}
 
 	/**
-	 * Note a sign that a master may be gone.
+	 * Note a sign that a primary may be gone.
 	 */
 	void suspectFailover() {
 		this.pace.troubleBegins();
@@ -112,7 +112,7 @@ final class LockClusterClient extends RedisClusterClient {
 
 	/**
 	 * Prefer a view that knows of a failover. Lettuce may pick that of the replaced
-	 * master.
+	 * primary.
 	 */
 	@Override
 	protected Partitions determinePartitions(Partitions current, Map<RedisURI, Partitions> views) {
@@ -220,7 +220,7 @@ final class LockClusterClient extends RedisClusterClient {
 	}
 
 	/**
-	 * Return whether a view of the same Cluster has a more recent master for some slots.
+	 * Return whether a view of the same Cluster has a more recent primary for some slots.
 	 */
 	static boolean supersedes(Collection<RedisClusterNode> view, Partitions known) {
 		if (!isSameCluster(view, known)) {

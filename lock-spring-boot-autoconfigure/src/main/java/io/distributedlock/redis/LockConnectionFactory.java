@@ -54,7 +54,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * Each connection logs in with the user and password that the application's configuration
  * has at that time.
  * <li>In a Cluster, every sign of a change makes the client read the topology again, up
- * to once a second. Otherwise the locks of a master that is gone could not be acquired
+ * to once a second. Otherwise the locks of a primary that is gone could not be acquired
  * until the application restarts, or for a time that the application has chosen for its
  * own data.
  * <li>With Sentinels or static nodes, connections go straight to the primary that a
@@ -186,14 +186,14 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 	}
 
 	/**
-	 * In a Cluster, look for a new master.
+	 * In a Cluster, look for a new primary.
 	 */
 	void suspectFailover() {
 		Optional.ofNullable(this.cluster).ifPresent(LockClusterClient::suspectFailover);
 	}
 
 	/**
-	 * In a Cluster, look for a new master if a reply is late.
+	 * In a Cluster, look for a new primary if a reply is late.
 	 */
 	void expect(Future<?> reply) {
 		LockClusterClient client = this.cluster;

@@ -77,7 +77,7 @@ public record RedisConnectionSettings(RedisConfiguration redis, LettuceClientCon
 
 	/**
 	 * Return whether the client has no address of its own, because the factory passes
-	 * those of a static master and its replicas with each connection. The client looks
+	 * those of a static primary and its replicas with each connection. The client looks
 	 * for an address before it finds that there is no codec, so this connects to nothing.
 	 */
 	@SuppressWarnings("NullAway") // fails on purpose

@@ -532,7 +532,10 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		factory.whenPrimaryChanged(() -> current.connection().replace(replaced));
 		factory.whenLost(hints::verify);
 		factory.whenConnected((hintCheck != null) ? hintCheck::connected : hints::verify);
-		if (guard != null && !this.cluster) {
+		if (this.cluster) {
+			current.connection().replaceAfter(new RedirectionLoops(System::nanoTime)::needsReconnection);
+		}
+		else if (guard != null) {
 			factory.whenLost(guard::suspectSwitch);
 		}
 	}
