@@ -81,7 +81,7 @@ class BenchmarksIntegrationTests {
 	@ParameterizedTest
 	@CsvSource({ "sentinel-planned, true", "sentinel-crash, false", "address-planned, true", "address-crash, false",
 			"cluster-planned, true", "cluster-crash, false", "replica-restarts, true", "replica-loads, true",
-			"replica-hangs, false" })
+			"replica-hangs, false", "sentinel-busy-replica, false", "sentinel-late, false", "sentinel-restart, false" })
 	void failoverLosesNoLockThatWaitedForReplicas(String fault, boolean allCallsSucceed) throws Exception {
 		BenchmarkOptions options = new BenchmarkOptions("--full", "--only", "failover-" + fault, "--out",
 				this.out.toString());
@@ -93,7 +93,7 @@ class BenchmarksIntegrationTests {
 		if (allCallsSucceed) {
 			assertThat(results).contains("\"wait-for-replicas\",\"failed calls\",1,0.0,");
 		}
-		if (fault.endsWith("crash")) {
+		if (fault.endsWith("crash") || fault.equals("sentinel-late")) {
 			assertThat(results).as("the fault loses unconfirmed locks")
 				.containsPattern("\"defaults\",\"second holders\",1,[1-9]");
 		}

@@ -51,7 +51,15 @@ record Failover(String id, String title, Topology topology, Fault fault) impleme
 	static List<Measure> all() {
 		List<Measure> all = new ArrayList<>();
 		addFailovers(all, "sentinel", "Sentinel", Topology.SENTINEL);
+		all.add(new Failover("failover-sentinel-busy-replica", "Sentinel, the promoted replica is busy",
+				Topology.SENTINEL, Replication::failOverToBusyReplica));
+		all.add(new Failover("failover-sentinel-late", "Sentinel, the Sentinels' replies are late", Topology.SENTINEL,
+				Replication::failOverWithLateSentinels));
+		all.add(new Failover("failover-sentinel-restart", "Sentinel, the primary restarts during its failover",
+				Topology.SENTINEL, Replication::restartPrimaryInFailover));
 		addFailovers(all, "address", "One address", Topology.SINGLE);
+		all.add(new Failover("failover-address-late", "One address, the old primary is demoted late", Topology.SINGLE,
+				Replication::failOverAndDemoteLate));
 		addFailovers(all, "cluster", "Cluster", Topology.CLUSTER);
 		all.add(new Failover("failover-replica-restarts", "The replica restarts", Topology.SENTINEL,
 				Replication::restartReplica));

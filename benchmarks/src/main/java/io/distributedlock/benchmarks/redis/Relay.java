@@ -4,12 +4,14 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 
 /**
- * A port in front of a server. It can lead new connections to another server, and
- * withhold what the server sends to its replicas.
+ * A port in front of a server. It can lead new connections to another server, delay
+ * replies, and withhold what the server sends to its replicas.
  */
 final class Relay implements AutoCloseable {
 
@@ -18,6 +20,8 @@ final class Relay implements AutoCloseable {
 	private volatile int target;
 
 	private volatile boolean stalled;
+
+	private volatile long heldUntil = System.nanoTime();
 
 	Relay(int target) throws IOException {
 		this.target = target;
@@ -36,10 +40,19 @@ final class Relay implements AutoCloseable {
 		this.stalled = true;
 	}
 
+	void holdReplies(Duration time) {
+		this.heldUntil = System.nanoTime() + time.toNanos();
+	}
+
 	private void serve(Socket client) throws IOException {
 		try (client; Socket server = new Socket(InetAddress.getLoopbackAddress(), this.target)) {
 			AtomicBoolean replica = new AtomicBoolean();
-			this.port.start(() -> copy(server, client, (reply) -> !(replica.get() && this.stalled)));
+			this.port.start(() -> copy(server, client, (reply) -> {
+				while (this.heldUntil - System.nanoTime() > 0) {
+					LockSupport.parkNanos(this.heldUntil - System.nanoTime());
+				}
+				return !(replica.get() && this.stalled);
+			}));
 			copy(client, server, (request) -> {
 				replica.compareAndSet(false, request.contains("PSYNC"));
 				return true;

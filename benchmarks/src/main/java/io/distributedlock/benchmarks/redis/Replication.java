@@ -27,6 +27,11 @@ public final class Replication implements AutoCloseable {
 
 	private static final String NODE_TIMEOUT = "cluster-node-timeout 2000";
 
+	/**
+	 * How long a slow failover is held up.
+	 */
+	private static final Duration DELAY = Duration.ofMillis(4500);
+
 	private final ServerSettings nearby;
 
 	private final Topology topology;
@@ -44,6 +49,11 @@ public final class Replication implements AutoCloseable {
 	private @Nullable Relay relay;
 
 	private @Nullable Relay address;
+
+	/**
+	 * Clients reach the Sentinels through these relays, if faults are planned.
+	 */
+	private final List<Relay> sentinelRelays = new ArrayList<>();
 
 	private Replication(ServerSettings settings, Topology topology) {
 		this.nearby = new ServerSettings(settings.executable(), Duration.ZERO);
@@ -98,11 +108,16 @@ public final class Replication implements AutoCloseable {
 	private void startSentinels() throws IOException, InterruptedException {
 		String name = ClientSettings.PRIMARY_NAME;
 		for (int i = 0; i < 3; i++) {
-			this.sentinels.add(add(RedisServer.startConfigured(this.nearby,
+			int port = add(RedisServer.startConfigured(this.nearby,
 					"sentinel monitor %s %s %d 2".formatted(name, HOST, announcedPort()),
 					"sentinel down-after-milliseconds %s 2000".formatted(name),
 					"sentinel failover-timeout %s 6000".formatted(name)))
-				.port());
+				.port();
+			if (this.relay != null) {
+				this.sentinelRelays.add(new Relay(port));
+				port = this.sentinelRelays.get(i).port();
+			}
+			this.sentinels.add(port);
 		}
 		await(() -> this.servers.stream()
 			.skip(2)
@@ -178,11 +193,68 @@ public final class Replication implements AutoCloseable {
 				await(() -> "OK".equals(this.servers.get(2).call("SENTINEL", "FAILOVER", ClientSettings.PRIMARY_NAME)));
 			case SINGLE -> {
 				moveAddress();
-				primary().call("SLAVEOF", HOST, replica().port());
-				primary().call("CLIENT", "KILL", "TYPE", "normal");
-				primary().call("CLIENT", "KILL", "TYPE", "pubsub");
+				demotePrimary();
 			}
 		}
+	}
+
+	/**
+	 * Move the single address to the promoted replica, and demote the primary only 11
+	 * seconds after the promotion, as Sentinel does behind a proxy.
+	 * @throws InterruptedException if interrupted
+	 */
+	public void failOverAndDemoteLate() throws InterruptedException {
+		moveAddress();
+		TimeUnit.MILLISECONDS.sleep(9500);
+		demotePrimary();
+	}
+
+	private void demotePrimary() {
+		primary().call("SLAVEOF", HOST, replica().port());
+		primary().call("CLIENT", "KILL", "TYPE", "normal");
+		primary().call("CLIENT", "KILL", "TYPE", "pubsub");
+	}
+
+	/**
+	 * Let the Sentinels promote the replica, which then hangs, so that they announce it
+	 * late.
+	 * @throws IOException if it gets no signal
+	 * @throws InterruptedException if interrupted
+	 */
+	public void failOverToBusyReplica() throws IOException, InterruptedException {
+		failOver();
+		hangPromotedReplica();
+		TimeUnit.MILLISECONDS.sleep(DELAY.toMillis());
+		replica().heal();
+	}
+
+	/**
+	 * Let the Sentinels promote the replica, while their replies to clients are late.
+	 * @throws InterruptedException if interrupted
+	 */
+	public void failOverWithLateSentinels() throws InterruptedException {
+		this.sentinelRelays.forEach((each) -> each.holdReplies(DELAY));
+		failOver();
+	}
+
+	/**
+	 * Kill the primary, and start it with its data when the Sentinels have promoted the
+	 * replica. The replica hangs for a second, so that they have not announced it yet.
+	 * @throws IOException if it cannot be started
+	 * @throws InterruptedException if interrupted
+	 */
+	public void restartPrimaryInFailover() throws IOException, InterruptedException {
+		primary().call("SAVE");
+		primary().kill();
+		hangPromotedReplica();
+		primary().heal();
+		TimeUnit.SECONDS.sleep(1);
+		replica().heal();
+	}
+
+	private void hangPromotedReplica() throws IOException, InterruptedException {
+		await(() -> replica().call("INFO", "replication").contains("role:master"));
+		replica().hang();
 	}
 
 	/**
@@ -264,6 +336,9 @@ public final class Replication implements AutoCloseable {
 	public void close() {
 		this.servers.forEach(RedisServer::close);
 		try {
+			for (Relay each : this.sentinelRelays) {
+				each.close();
+			}
 			for (Relay each : new Relay[] { this.relay, this.address }) {
 				if (each != null) {
 					each.close();
