@@ -63,15 +63,28 @@ final class BackgroundReleases {
 
 	/**
 	 * Release a lock, and repeat that until the store confirms it.
+	 */
+	void release(LeaseRequest request) {
+		releaseAfter(request, 0);
+	}
+
+	/**
+	 * Release a lock that the store may have to keep for a while.
 	 * @param rest how long the store has to keep the lock from now on, in nanoseconds.
 	 * Not positive if it need not. Until this time is over, the store is told to keep the
 	 * lock, and afterwards to release it
-	 * @param broken whether the acquisition or renewal was lost with its connection. The
-	 * release then needs two confirmations: the store may read the lost command after the
-	 * first release, which it got on a newer connection
 	 */
-	void release(LeaseRequest request, long rest, boolean broken) {
-		attempt(add(request, rest, broken));
+	void releaseAfter(LeaseRequest request, long rest) {
+		attempt(add(request, rest, false));
+	}
+
+	/**
+	 * Release a lock whose acquisition or renewal was lost with its connection. This
+	 * needs two confirmations: the store may read the lost command after the first
+	 * release, which it got on a newer connection.
+	 */
+	void releaseUnanswered(LeaseRequest request) {
+		attempt(add(request, 0, true));
 	}
 
 	/**
@@ -81,6 +94,8 @@ final class BackgroundReleases {
 	 * The timer sends this. The current thread reads the replies of the store, and its
 	 * commands can overtake those of other threads. If this release overtook that of the
 	 * holder, the holder would find nothing to release and report the lock as lost.
+	 * @param rest as for {@link #releaseAfter}
+	 * @param broken whether a request was {@linkplain #releaseUnanswered lost}
 	 */
 	void releaseLate(LeaseRequest request, long rest, boolean broken) {
 		Pending release = add(request, rest, broken);

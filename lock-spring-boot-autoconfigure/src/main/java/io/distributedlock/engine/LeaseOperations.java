@@ -527,7 +527,7 @@ final class LeaseOperations {
 		this.services.health().failed(cause);
 		long now = this.clock.nanoTime();
 		long rest = (ending == Ending.KEPT) ? lease.restOfMinHold(now) : 0;
-		this.backgroundReleases.release(lease.releaseRequest(), rest, false);
+		this.backgroundReleases.releaseAfter(lease.releaseRequest(), rest);
 		if (ending != Ending.LOST) {
 			this.services.warnings()
 				.warn(logger,

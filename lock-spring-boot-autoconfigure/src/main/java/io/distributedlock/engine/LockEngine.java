@@ -183,7 +183,7 @@ final class LockEngine implements StoreListener {
 			.whenComplete((ignored, failure) -> {
 				if (failure != null) {
 					this.services.health().recordRefusal(Futures.unwrapAll(failure));
-					this.backgroundReleases.release(request, 0, true);
+					this.backgroundReleases.releaseUnanswered(request);
 				}
 				else {
 					this.services.health().succeeded();

@@ -112,7 +112,7 @@ final class LockTokenExchange {
 		}
 		catch (LockException ex) {
 			if (lease.isTransferred()) {
-				owner.requests(lease.key(), ttl).forEach((request) -> this.releases.release(request, 0, true));
+				owner.requests(lease.key(), ttl).forEach(this.releases::releaseUnanswered);
 				lease.setTransferred(false);
 				this.watch.lose(lease, "it could not be turned into a lock token");
 			}
@@ -237,7 +237,7 @@ final class LockTokenExchange {
 			return this.waits.adopt(spec, request, owner.fencingToken(), startedAt, sentAt);
 		}
 		catch (RuntimeException ex) {
-			this.releases.release(request, 0, false);
+			this.releases.release(request);
 			throw ex;
 		}
 	}
@@ -268,7 +268,7 @@ final class LockTokenExchange {
 			extend(key, owner, useKey, ttl);
 		}
 		finally {
-			this.releases.release(useKey, 0, false);
+			this.releases.release(useKey);
 		}
 	}
 
@@ -344,8 +344,12 @@ final class LockTokenExchange {
 				}
 			}
 		}
+		catch (LockStoreUnavailableException ex) {
+			this.releases.releaseUnanswered(request);
+			throw ex;
+		}
 		catch (RuntimeException ex) {
-			this.releases.release(request, 0, ex instanceof LockStoreUnavailableException);
+			this.releases.release(request);
 			throw ex;
 		}
 	}

@@ -291,7 +291,7 @@ final class RequestDispatcher {
 		}
 		else if (contender.win(lease)) {
 			if (!this.listener.get().granted(contender)) {
-				this.releases.release(contender.request(), 0, false);
+				this.releases.release(contender.request());
 			}
 			// Remove the contender only after its lease is in the queue, so that a
 			// message about this owner always finds one of them
@@ -365,7 +365,12 @@ final class RequestDispatcher {
 	}
 
 	private void release(Contender contender) {
-		this.releases.release(contender.request(), 0, contender.isBroken());
+		if (contender.isBroken()) {
+			this.releases.releaseUnanswered(contender.request());
+		}
+		else {
+			this.releases.release(contender.request());
+		}
 	}
 
 	/**
