@@ -168,8 +168,9 @@ public interface LockLease extends AutoCloseable {
 	 * {@code minHold} that is not over or a {@code maxHold} that ends earlier, or is held
 	 * by a token. The lease is unchanged
 	 * @throws LockLostException if the lease is lost or released
-	 * @throws LockStoreException if the store has refused or failed. The lease is lost,
-	 * unless nothing was sent
+	 * @throws LockStoreException if the store has refused, or was unavailable for as long
+	 * as the wait time with which this lease was acquired. The lease is lost, unless
+	 * nothing was sent
 	 * @throws UnsupportedOperationException if this kind of lease or the store has no
 	 * tokens
 	 * @since 0.1.0

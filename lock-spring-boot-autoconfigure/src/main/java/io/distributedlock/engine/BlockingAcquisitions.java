@@ -97,12 +97,13 @@ final class BlockingAcquisitions {
 	 */
 	LockLease acquire(LockSpec wanted, LockToken token) {
 		LockTokenExchange tokens = this.lifecycle.engine(wanted).tokens();
-		LockSpec spec = tokens.lockOf(wanted, token);
+		Retries retries = this.lifecycle.retries(wanted);
+		LockSpec spec = tokens.lockOf(wanted, token, retries);
 		if (tokens.isUsedHere(spec, token)) {
 			return Objects.requireNonNull(acquire(spec.withMinHold(null), true));
 		}
 		this.lifecycle.transactionHooks().beforeAcquire(spec);
-		LeaseHandle lease = tokens.begin(spec, token);
+		LeaseHandle lease = tokens.begin(spec, token, false, retries);
 		beginLockedCode(List.of(spec), List.of(lease), true, spec.isFenced());
 		return lease;
 	}

@@ -3,12 +3,14 @@ package io.distributedlock.engine;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 
@@ -49,6 +51,14 @@ final class EngineLifecycle {
 
 	private final Executor completions;
 
+	/**
+	 * Runs retries. It is a pool of its own, because the callers that wait for them may
+	 * occupy all threads of the other one.
+	 */
+	private final Executor retryExecutor;
+
+	private final AtomicInteger announcedStops = new AtomicInteger();
+
 	private final ReentrantLock transition = new ReentrantLock();
 
 	/**
@@ -75,6 +85,7 @@ final class EngineLifecycle {
 		this.runtime = runtime;
 		this.threadLeases = threadLeases;
 		this.completions = completions;
+		this.retryExecutor = runtime.pools().get();
 	}
 
 	TransactionHooks transactionHooks() {
@@ -136,13 +147,29 @@ final class EngineLifecycle {
 		return start();
 	}
 
+	/**
+	 * Return the retries of a call that begins now.
+	 */
+	Retries retries(LockSpec spec) {
+		int stops = this.announcedStops.get();
+		return new Retries(spec.key(), Objects.requireNonNullElse(spec.waitTime(), this.settings.waitTime()),
+				this.runtime, this.retryExecutor, () -> this.stopped || this.announcedStops.get() != stops);
+	}
+
+	/**
+	 * End the retries of the calls so far, because a shutdown has begun.
+	 */
+	void endRetries() {
+		this.announcedStops.incrementAndGet();
+	}
+
 	LockEngine start() {
 		this.transition.lock();
 		try {
 			LockEngine engine = this.engine;
 			if (engine == null) {
 				engine = new LockEngine(this.store, this.settings, this.runtime, this.threadLeases,
-						this.transactionHooks, this.pendingWrites, this.listeners, this.completions);
+						this.transactionHooks, this.pendingWrites, this.listeners, this.completions, this::retries);
 				this.watchers.forEach(engine::addWatcher);
 				startStore(engine);
 				this.stopped = false;

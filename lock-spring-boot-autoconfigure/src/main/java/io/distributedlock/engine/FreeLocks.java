@@ -91,7 +91,7 @@ final class FreeLocks {
 		try {
 			for (LockSpec spec : specs) {
 				Waiter request = requests.get(spec.key());
-				LockLease lease = (request != null) ? this.waits.accept(request) : reenter.apply(spec);
+				LockLease lease = (request != null) ? this.waits.accept(request, spec) : reenter.apply(spec);
 				if (lease == null) {
 					break;
 				}

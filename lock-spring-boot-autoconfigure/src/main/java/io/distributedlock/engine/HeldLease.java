@@ -133,6 +133,11 @@ final class HeldLease extends RenewableLease implements LockHold {
 	private String storedKey = "";
 
 	/**
+	 * The wait time of the holder, or null for the default.
+	 */
+	private @Nullable Duration waitTime;
+
+	/**
 	 * The lease of the next thread, to which this one was passed on.
 	 */
 	private volatile @Nullable HeldLease next;
@@ -176,6 +181,7 @@ final class HeldLease extends RenewableLease implements LockHold {
 		this.reentrant = waiter.spec().isReentrant();
 		this.auxiliary = waiter.spec().isAuxiliary();
 		this.storedKey = KeySpellings.asStored(waiter.spec()).key();
+		this.waitTime = waiter.spec().waitTime();
 		this.releasedAtStop = waiter.spec().isReleaseAtStop();
 		attachTo(waiter.thread());
 		waiter.setLease(this);
@@ -295,6 +301,14 @@ final class HeldLease extends RenewableLease implements LockHold {
 
 	void setLateContender(Contender contender) {
 		this.lateContender = contender;
+	}
+
+	@Nullable Duration waitTime() {
+		return this.waitTime;
+	}
+
+	void setWaitTime(@Nullable Duration waitTime) {
+		this.waitTime = waitTime;
 	}
 
 	boolean isTransferred() {

@@ -14,6 +14,7 @@ import java.util.function.Function;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.callers.CallerLookup;
 import io.distributedlock.callers.CallerNotes;
@@ -80,10 +81,11 @@ final class LockEngine implements StoreListener {
 	 * @param transactionHooks the link to the transaction of each thread
 	 * @param listeners the listeners of all locks
 	 * @param completions runs the dependent stages of callers that did not block
+	 * @param retries creates the retries of a call
 	 */
 	LockEngine(LockStore store, LockSettings settings, EngineRuntime runtime, ThreadLeases threadLeases,
 			TransactionHooks transactionHooks, PendingWrites pendingWrites, List<LockListener> listeners,
-			Executor completions) {
+			Executor completions, Function<LockSpec, Retries> retries) {
 		LockClock clock = runtime.clock();
 		this.timer = runtime.timers().get();
 		OwnerIds ownerIds = runtime.ownerIds().apply(settings.application());
@@ -116,7 +118,7 @@ final class LockEngine implements StoreListener {
 		this.waits = new WaitCoordinator(this.services, this.queues, this.dispatcher, this.leases, this.watch,
 				this.watchers);
 		this.tokens = new LockTokenExchange(this.services, threadLeases, transactionHooks, this.backgroundReleases,
-				this.watch, this.waits);
+				this.watch, this.waits, retries);
 		this.reentrancy = new Reentrancy(threadLeases, this.leases, clock);
 		this.lastHolders = new LastHolders(this.queues, this.watch, this.waits);
 		this.freeLocks = new FreeLocks(this.services, this.waits);

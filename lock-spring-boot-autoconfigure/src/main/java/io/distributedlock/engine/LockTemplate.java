@@ -388,6 +388,17 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	}
 
 	/**
+	 * Return the retries of a call that begins now.
+	 * @param spec its lock, which has the wait time
+	 * @return the retries
+	 * @hidden
+	 */
+	@InternalApi
+	public Retries retries(LockSpec spec) {
+		return this.lifecycle.retries(spec);
+	}
+
+	/**
 	 * Return the store of the locks.
 	 * @return the store
 	 */
@@ -550,6 +561,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 			// destruction of a bean may wait for such a caller
 			long end = this.clock.nanoTime() + this.shutdownTimeout.toNanos();
 			current.waits().close((waiter) -> !waiter.isOverdue(end));
+			this.lifecycle.endRetries();
 		}
 		else {
 			stop();

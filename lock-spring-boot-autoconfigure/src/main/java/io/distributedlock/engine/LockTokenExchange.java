@@ -1,11 +1,14 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 import io.distributedlock.InvalidLockTokenException;
@@ -36,6 +39,9 @@ import org.springframework.util.Assert;
  * Turns leases into lock tokens, and lock tokens into leases. Between its uses, a token
  * exists only in the store, as a {@link TokenOwner}. Each {@link TokenUse use} is an
  * ordinary lease to the rest of the engine. All methods block.
+ * <p>
+ * If the store fails, {@link Retries} repeats a call from its first request. A failed
+ * attempt gives its use key back, so that the key cannot expire between two attempts.
  */
 final class LockTokenExchange {
 
@@ -68,8 +74,11 @@ final class LockTokenExchange {
 
 	private final WaitCoordinator waits;
 
+	private final Function<LockSpec, Retries> newRetries;
+
 	LockTokenExchange(EngineServices services, ThreadLeases threadLeases, TransactionHooks transactionHooks,
-			BackgroundReleases releases, LeaseWatch watch, WaitCoordinator waits) {
+			BackgroundReleases releases, LeaseWatch watch, WaitCoordinator waits,
+			Function<LockSpec, Retries> newRetries) {
 		this.services = services;
 		this.clock = services.clock();
 		this.threadLeases = threadLeases;
@@ -77,6 +86,7 @@ final class LockTokenExchange {
 		this.releases = releases;
 		this.watch = watch;
 		this.waits = waits;
+		this.newRetries = newRetries;
 	}
 
 	// A lease becomes a token
@@ -96,11 +106,16 @@ final class LockTokenExchange {
 		boolean ofThisThread = entry.isAttached() && lease.thread() == Thread.currentThread();
 		boolean inTransaction = ofThisThread && this.transactionHooks.postponeRelease(() -> {
 		});
+		LockSpec spec = specOf(lease);
+		Retries retries = this.newRetries.apply(spec);
 		try {
-			transfer(lease, owner, ttl);
+			if (!retries.repeat(() -> transfer(lease, owner, ttl, retries), () -> isTransferable(lease, ttl))) {
+				throw new LockLostException(lease.key(),
+						"Lock '%s' was lost before it became a lock token. Acquire it again.".formatted(lease.key()));
+			}
 			// Release the lease only after the use has begun, so that a failure leaves
 			// the thread with a lease that guards its commit
-			LeaseHandle use = inTransaction ? begin(specOf(lease), token) : null;
+			LeaseHandle use = inTransaction ? begin(spec, token, false, retries) : null;
 			entry.releaseAtOnce();
 			if (use != null) {
 				// A rollback releases the token, because the caller will then not get it,
@@ -138,28 +153,39 @@ final class LockTokenExchange {
 				: "the token would outlast its 'maxHold'. Raise that, or give the token a shorter time.";
 	}
 
-	private void transfer(HeldLease lease, TokenOwner owner, Duration ttl) {
+	private boolean isTransferable(HeldLease lease, Duration ttl) {
+		long now = this.clock.nanoTime();
+		return lease.isHeld(now) && lease.isExtensibleTo(ttl, now);
+	}
+
+	/**
+	 * Give the lock to the token.
+	 * @return whether the token holds it
+	 */
+	private boolean transfer(HeldLease lease, TokenOwner owner, Duration ttl, Retries retries) {
 		CompletionStage<Boolean> transferred;
+		boolean sentBefore = lease.isTransferred();
 		lease.forbidPassing();
 		lease.setTransferred(true);
 		try {
 			transferred = this.services.store().transfer(lease.request().withTtl(ttl), owner.text());
 		}
 		catch (RuntimeException ex) {
-			// The store has refused before it changed anything
-			lease.setTransferred(false);
+			// This attempt has changed nothing, but an earlier one may have
+			lease.setTransferred(sentBefore);
 			this.watch.loseIfForgotten(lease);
 			throw ex;
 		}
 		// The renewal prolongs the counter key, which shows since when the lock is held
-		if (!await(lease.key(), transferred) || !renew(lease.key(), owner.requests(lease.key(), ttl))) {
-			throw new LockLostException(lease.key(),
-					"Lock '%s' was lost before it became a lock token. Acquire it again.".formatted(lease.key()));
-		}
+		return await(transferred, retries) && renew(owner.requests(lease.key(), ttl), 0, retries);
 	}
 
-	private static LockSpec specOf(HeldLease lease) {
-		return LockSpec.of(lease.key()).withName(lease.name()).withTtl(lease.ttl()).withRenew(true);
+	private LockSpec specOf(HeldLease lease) {
+		return LockSpec.of(lease.key())
+			.withName(lease.name())
+			.withTtl(lease.ttl())
+			.withRenew(true)
+			.withWaitTime(Objects.requireNonNullElse(lease.waitTime(), this.services.settings().waitTime()));
 	}
 
 	// A token is used
@@ -168,7 +194,7 @@ final class LockTokenExchange {
 	 * Return the lock that a token holds. If an earlier version has made the token, that
 	 * is the stored key alone.
 	 */
-	LockSpec lockOf(LockSpec spec, LockToken token) {
+	LockSpec lockOf(LockSpec spec, LockToken token, Retries retries) {
 		LockSpec stored = KeySpellings.asStored(spec);
 		if (stored.key().equals(spec.key())) {
 			return spec;
@@ -176,7 +202,7 @@ final class LockTokenExchange {
 		refuseToBlock(spec.key());
 		TokenUse own = ownUse(stored, token);
 		TokenOwner owner = (own != null) ? own.owner()
-				: TokenOwner.parse(await(spec.key(), this.services.store().inspect(stored.key())).holder());
+				: TokenOwner.parse(retries.repeat(() -> inspect(stored.key(), retries)).holder());
 		return (owner != null && owner.isOf(token, stored.key()) && !owner.formerKeys().contains(spec.key())) ? stored
 				: spec;
 	}
@@ -208,33 +234,35 @@ final class LockTokenExchange {
 
 	/**
 	 * Begin a use, as a lease of the current thread.
+	 * @param waitsForUse whether to wait for the end of another use
 	 */
-	LeaseHandle begin(LockSpec spec, LockToken token) {
-		return begin(spec, token, Duration.ZERO);
+	LeaseHandle begin(LockSpec spec, LockToken token, boolean waitsForUse, Retries retries) {
+		refuseToBlock(spec.key());
+		Set<String> ownIds = new HashSet<>();
+		return retries.repeat(() -> beginOnce(spec, token, waitsForUse, ownIds, retries));
 	}
 
-	private LeaseHandle begin(LockSpec wanted, LockToken token, Duration waitTime) {
+	private LeaseHandle beginOnce(LockSpec wanted, LockToken token, boolean waitsForUse, Set<String> ownIds,
+			Retries retries) {
 		String key = wanted.key();
-		refuseToBlock(key);
-		long startedAt = this.clock.nanoTime();
-		TokenOwner owner = ownerOf(await(key, this.services.store().inspect(key)), token);
+		TokenOwner owner = ownerOf(inspect(key, retries), token);
 		LockSpec spec = KeySpellings.add(wanted.withMinHold(null),
 				owner.formerKeys().stream().filter((other) -> !other.equals(key)).toList());
 		Duration ttl = QueueKey.of(spec, this.services.settings()).ttl();
-		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", waitTime);
+		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", waitsForUse, ownIds, retries);
 		LeaseRequest request = useKey;
 		try {
 			// Read the lock again, because another use may have extended the token before
 			// this one got the use key
 			long sentAt = this.clock.nanoTime();
-			LockState state = await(key, this.services.store().inspect(key));
+			LockState state = inspect(key, retries);
 			ownerOf(state, token);
 			request = new TokenUse(owner, sentAt + state.remaining().toNanos(), this.clock::nanoTime).request(key,
 					useKey.owner(), ttl);
-			if (!renew(key, List.of(request))) {
+			if (!renew(List.of(request), 0, retries)) {
 				throw invalid(key);
 			}
-			return this.waits.adopt(spec, request, owner.fencingToken(), startedAt, sentAt);
+			return this.waits.adopt(spec, request, owner.fencingToken(), retries.startedAt(), sentAt);
 		}
 		catch (RuntimeException ex) {
 			this.releases.release(request);
@@ -243,7 +271,8 @@ final class LockTokenExchange {
 	}
 
 	void extend(LockSpec wanted, LockToken token, Duration ttl) {
-		LockSpec spec = lockOf(wanted, token);
+		Retries retries = this.newRetries.apply(wanted);
+		LockSpec spec = lockOf(wanted, token, retries);
 		String key = spec.key();
 		LockSpec.checkTtl(ttl);
 		refuseToBlock(key);
@@ -251,37 +280,48 @@ final class LockTokenExchange {
 		Duration maxHold = options.maxHold();
 		Assert.isTrue(maxHold == null || ttl.compareTo(maxHold) <= 0,
 				() -> "'ttl' must not be longer than 'maxHold' (%s) but is %s".formatted(maxHold, ttl));
+		Set<String> ownIds = new HashSet<>();
+		retries.repeat(() -> {
+			extendOnce(spec, token, ttl, options.ttl(), ownIds, retries);
+			return true;
+		});
+	}
+
+	private void extendOnce(LockSpec spec, LockToken token, Duration ttl, Duration useTtl, Set<String> ownIds,
+			Retries retries) {
+		String key = spec.key();
 		HeldLease lease = this.threadLeases.find(key);
 		TokenUse own = ownUse(spec, token);
 		if (lease != null && own != null) {
 			long end = this.clock.nanoTime() + ttl.toNanos();
 			LeaseRequest use = lease.request();
-			extend(key, own.owner(), new LeaseRequest(own.owner().useKey(), use.owner(), use.ttl()), ttl);
+			extend(key, own.owner(), new LeaseRequest(own.owner().useKey(), use.owner(), use.ttl()), ttl, retries);
 			own.extendedTo(end);
 			return;
 		}
-		TokenOwner owner = ownerOf(await(key, this.services.store().inspect(key)), token);
+		TokenOwner owner = ownerOf(inspect(key, retries), token);
 		// Wait for a running use. A refusal would make a client that extends during its
 		// own save believe that it has lost the lock
-		LeaseRequest useKey = takeUseKey(key, owner, options.ttl(), EXTENDING, waitTime(spec));
+		LeaseRequest useKey = takeUseKey(key, owner, useTtl, EXTENDING, true, ownIds, retries);
 		try {
-			extend(key, owner, useKey, ttl);
+			extend(key, owner, useKey, ttl, retries);
 		}
 		finally {
 			this.releases.release(useKey);
 		}
 	}
 
-	private void extend(String key, TokenOwner owner, LeaseRequest useKey, Duration ttl) {
+	private void extend(String key, TokenOwner owner, LeaseRequest useKey, Duration ttl, Retries retries) {
 		// The use key is renewed only so that a quorum knows which nodes count. Its loss
 		// does not make the token invalid
-		if (!renew(key, Stream.concat(Stream.of(useKey), owner.requests(key, ttl).stream()).toList(), 1)) {
+		if (!renew(Stream.concat(Stream.of(useKey), owner.requests(key, ttl).stream()).toList(), 1, retries)) {
 			throw invalid(key);
 		}
 	}
 
 	ReleaseOutcome release(LockSpec wanted, LockToken token) {
-		LockSpec spec = lockOf(wanted, token);
+		Retries retries = this.newRetries.apply(wanted);
+		LockSpec spec = lockOf(wanted, token, retries);
 		TokenUse own = ownUse(spec, token);
 		if (own != null) {
 			own.releaseAtEnd();
@@ -289,13 +329,9 @@ final class LockTokenExchange {
 		}
 		// Wait for a running use, because a client that leaves during its own save cannot
 		// repeat the release
-		LeaseHandle use = begin(spec, token, waitTime(spec));
+		LeaseHandle use = begin(spec, token, true, retries);
 		useOf(use).releaseAtEnd();
 		return use.release();
-	}
-
-	private Duration waitTime(LockSpec spec) {
-		return Objects.requireNonNullElse(spec.waitTime(), this.services.settings().waitTime());
 	}
 
 	private static TokenUse useOf(LeaseHandle entry) {
@@ -318,25 +354,34 @@ final class LockTokenExchange {
 
 	/**
 	 * Acquire the token's use key, which keeps other uses of the token out.
-	 * @param waitTime how long to wait for a use that is more than an extension
+	 * <p>
+	 * Each attempt has an owner ID of its own. So neither a failed request that arrives
+	 * late nor its release can touch the key of a later attempt.
+	 * @param waitsForUse whether to wait for a use that is more than an extension
+	 * @param ownIds the owner IDs of the attempts of this call so far
 	 */
-	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose, Duration waitTime) {
+	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose, boolean waitsForUse,
+			Set<String> ownIds, Retries retries) {
 		LeaseRequest request = new LeaseRequest(owner.useKey(), this.services.ownerIds().next() + purpose, ttl);
+		ownIds.add(request.owner());
 		long startedAt = this.clock.nanoTime();
 		try {
 			while (true) {
-				AcquireReply reply = await(key, this.services.store().acquire(request, false));
+				AcquireReply reply = await(this.services.store().acquire(request, false), retries);
 				if (!(reply instanceof AcquireReply.Busy busy)) {
 					Assert.state(reply instanceof AcquireReply.Granted, "A failed request must fail its stage");
 					return request;
 				}
-				Duration waited = Duration.ofNanos(this.clock.nanoTime() - startedAt);
+				if (ownIds.contains(busy.holder()) && !busy.holder().equals(request.owner())) {
+					throw unavailable(key, "the store has not yet released an earlier request of this call", null);
+				}
 				// The wait is also brief if a quorum names this owner as the holder,
 				// which it does if it has granted an earlier request
 				boolean brief = busy.holder().endsWith(EXTENDING) || busy.holder().equals(request.owner());
-				if (waited.compareTo(waitTime) >= 0
-						&& (!brief || waited.compareTo(this.services.settings().responseTimeout()) > 0)) {
-					throw inUse(key, owner, busy, waited);
+				long now = this.clock.nanoTime();
+				if ((!waitsForUse || retries.timeLeft() <= 0) && (!brief
+						|| now - startedAt > retries.timeout(this.services.settings().responseTimeout()).toNanos())) {
+					throw inUse(key, owner, busy, Duration.ofNanos(now - retries.startedAt()));
 				}
 				LockSupport.parkNanos(brief ? POLL_INTERVAL : SLOW_POLL_INTERVAL);
 				if (Thread.currentThread().isInterrupted()) {
@@ -364,8 +409,8 @@ final class LockTokenExchange {
 
 	// The store is asked
 
-	private boolean renew(String key, List<LeaseRequest> requests) {
-		return renew(key, requests, 0);
+	private LockState inspect(String key, Retries retries) {
+		return await(this.services.store().inspect(key), retries);
 	}
 
 	/**
@@ -373,19 +418,20 @@ final class LockTokenExchange {
 	 * missed the use key gets it with the first renewal, and counts in the second.
 	 * @param ignored how many of the first replies do not matter
 	 */
-	private boolean renew(String key, List<LeaseRequest> requests, int ignored) {
+	private boolean renew(List<LeaseRequest> requests, int ignored, Retries retries) {
 		for (int attempt = 0; attempt < 2; attempt++) {
-			List<RenewReply> replies = await(key, this.services.store().renew(requests));
+			List<RenewReply> replies = await(this.services.store().renew(requests), retries);
 			RenewReply reply = RenewReply.ofAll(replies.subList(ignored, replies.size()));
 			if (reply != RenewReply.UNKNOWN) {
 				return reply == RenewReply.RENEWED;
 			}
 		}
-		throw unavailable(key, "the store cannot tell who holds the lock", null);
+		throw unavailable(retries.key(), "the store cannot tell who holds the lock", null);
 	}
 
-	private <T> T await(String key, CompletionStage<T> reply) {
-		Duration timeout = this.services.settings().responseTimeout();
+	private <T> T await(CompletionStage<T> reply, Retries retries) {
+		String key = retries.key();
+		Duration timeout = retries.timeout(this.services.settings().responseTimeout());
 		return Futures.await(reply, timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
 			if (failure instanceof TimeoutException) {
 				return unavailable(key, "the store gave no reply within " + timeout, null);

@@ -254,14 +254,16 @@ final class WaitCoordinator implements RequestDispatcher.Listener {
 
 	/**
 	 * Enter the lease of a {@link #request}.
+	 * @param spec the lock as the caller wants it, with its wait time
 	 * @return the entry, or null if there is no lease so far
 	 */
-	@Nullable LeaseHandle accept(Waiter waiter) {
+	@Nullable LeaseHandle accept(Waiter waiter, LockSpec spec) {
 		HeldLease lease = (waiter.isDone() && !waiter.isCompletedExceptionally() && !this.queues.isClosed())
 				? waiter.join() : null;
 		if (lease == null) {
 			return null;
 		}
+		lease.setWaitTime(spec.waitTime());
 		this.services.listeners().acquiring(waiter);
 		this.services.listeners().acquired(waiter, lease);
 		if (waiter.thread() == null) {
