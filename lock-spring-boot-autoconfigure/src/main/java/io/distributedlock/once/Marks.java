@@ -2,8 +2,10 @@ package io.distributedlock.once;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -17,9 +19,11 @@ import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.engine.Retries;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.once.OnceFor.Mark;
@@ -91,6 +95,19 @@ public final class Marks {
 	}
 
 	/**
+	 * Return the retries of a call that begins now, for the shortest of its wait times.
+	 * @return the retries, or null if the call has to {@link #probe}
+	 */
+	@Nullable Retries retries(List<Mark> marks) {
+		if (!(this.operations.get() instanceof LockTemplate template)) {
+			return null;
+		}
+		Comparator<LockSpec> byWaitTime = Comparator
+			.comparing((lock) -> Objects.requireNonNullElse(lock.waitTime(), template.defaultWaitTime()));
+		return template.retries(marks.stream().map(Mark::lock).min(byWaitTime).orElseThrow());
+	}
+
+	/**
 	 * Look for marks without holding their locks.
 	 * @param start when the call began, by {@link System#nanoTime()}
 	 * @return a stage that fails only with a {@link DuplicateCallException}
@@ -109,21 +126,35 @@ public final class Marks {
 	}
 
 	/**
-	 * Look for marks under their locks.
+	 * Look for marks under their locks. This can fail although the locks were just
+	 * granted: in a Cluster, a mark may be on another server.
 	 * @param leases the leases of the caller, by their keys
 	 * @param start when the call began, by {@link System#nanoTime()}
 	 * @return a stage that fails with a {@link DuplicateCallException}, or with the
 	 * failure of the store
 	 */
-	CompletableFuture<Void> check(List<Mark> marks, Map<String, LockLease> leases, long start) {
+	CompletableFuture<Void> check(List<Mark> marks, Map<String, LockLease> leases, long start,
+			@Nullable Retries retries) {
 		LockOperations locks = this.operations.get();
-		return look(marks, start, (mark) -> {
+		Supplier<CompletableFuture<Void>> attempt = () -> look(marks, start, (mark) -> {
 			Long token = this.expected.get(mark.spec().key());
 			if (token != null && token == fencingToken(mark, leases)) {
 				return CompletableFuture.completedFuture(FOR_UNKNOWN_TIME);
 			}
-			return (locks instanceof LockTemplate template) ? readInTime(template, mark) : probe(locks, mark);
+			return (retries != null && locks instanceof LockTemplate template) ? readInTime(template, mark, retries)
+					: probe(locks, mark);
 		});
+		if (retries == null) {
+			return attempt.get();
+		}
+		// Leave the method half of the time that its leases have now. A lease that is
+		// renewed never falls that low
+		Duration half = validity(leases).dividedBy(2);
+		return retries.repeatAsync(attempt, () -> validity(leases).compareTo(half) > 0);
+	}
+
+	private static Duration validity(Map<String, LockLease> leases) {
+		return leases.values().stream().map(LockLease::remainingValidity).min(Duration::compareTo).orElseThrow();
 	}
 
 	/**
@@ -148,8 +179,9 @@ public final class Marks {
 		});
 	}
 
-	private CompletionStage<Optional<Duration>> readInTime(LockTemplate template, Mark mark) {
-		return LockTimer.SHARED.limit(read(template, mark), this.settings.obtain().responseTimeout().toNanos())
+	private CompletionStage<Optional<Duration>> readInTime(LockTemplate template, Mark mark, Retries retries) {
+		return LockTimer.SHARED
+			.limit(read(template, mark), retries.timeout(this.settings.obtain().responseTimeout()).toNanos())
 			.exceptionallyCompose((failure) -> CompletableFuture.failedFuture((Futures
 				.unwrapAll(failure) instanceof TimeoutException) ? new LockStoreUnavailableException(
 						"It is unknown whether %s has already run for lock '%s': the store gave no reply in time. Check the store."
@@ -164,6 +196,10 @@ public final class Marks {
 	/**
 	 * Look for a mark by trying to acquire it. This is for other {@link LockOperations}
 	 * than ours, which may be unable to inspect a lock.
+	 * <p>
+	 * A failed probe is not repeated, because it may have left a lock that looks like the
+	 * mark. The call would be refused as a duplicate, or its own mark would not be
+	 * stored.
 	 */
 	private static CompletionStage<Optional<Duration>> probe(LockOperations locks, Mark mark) {
 		return locks.tryAcquireAsync(mark.spec().withWaitTime(Duration.ZERO).withTtl(Duration.ofSeconds(1)))

@@ -3,12 +3,15 @@ package io.distributedlock.once;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.CallSteps;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
+import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockLease;
+import io.distributedlock.engine.Retries;
 import io.distributedlock.once.OnceFor.Mark;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +38,8 @@ public final class OnceCall implements CallSteps {
 
 	private final List<Mark> marks;
 
+	private final @Nullable Retries retries;
+
 	private final Map<String, LockLease> leases = new HashMap<>();
 
 	/**
@@ -58,6 +63,7 @@ public final class OnceCall implements CallSteps {
 	public OnceCall(Marks store, List<Mark> marks) {
 		this.store = store;
 		this.marks = marks;
+		this.retries = store.retries(marks);
 	}
 
 	/**
@@ -79,7 +85,20 @@ public final class OnceCall implements CallSteps {
 	@Override
 	public CompletableFuture<Void> claim(List<LockLease> leases) {
 		leases.forEach((lease) -> this.leases.put(lease.key(), lease));
-		return this.store.check(this.marks, this.leases, this.start);
+		return this.store.check(this.marks, this.leases, this.start, this.retries);
+	}
+
+	/**
+	 * Record that the thread was interrupted while it waited for the {@link #claim}.
+	 */
+	public void interrupted() {
+		abortRetries(new LockInterruptedException(this.marks.get(0).lock().key()));
+	}
+
+	private void abortRetries(RuntimeException reason) {
+		if (this.retries != null) {
+			this.retries.abort(reason);
+		}
 	}
 
 	/**
@@ -173,6 +192,7 @@ public final class OnceCall implements CallSteps {
 	 */
 	@Override
 	public CompletableFuture<Void> cancelled() {
+		abortRetries(new CancellationException());
 		boolean done;
 		synchronized (this) {
 			done = this.committed;

@@ -17,7 +17,8 @@
  * this look fails, the call goes on.
  * <li><b>Claim.</b> {@code Marks} looks again under the locks, and this look decides. One
  * script cannot both look and acquire, because a mark and its lock are in different slots
- * of a Cluster.
+ * of a Cluster. While the store is unavailable, the look is repeated for the rest of the
+ * wait time.
  * <li><b>Run.</b> The call has succeeded when the method has returned and its
  * transaction, or that of its caller, has committed. A
  * {@link io.distributedlock.once.CommitWatch} reports how these transactions end.

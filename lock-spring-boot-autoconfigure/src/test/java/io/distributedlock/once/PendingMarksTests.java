@@ -152,7 +152,9 @@ class PendingMarksTests {
 	void callDoesNotRunIfItsMarkCannotBeRead(String kind) {
 		call(this.otherInstance, kind);
 		this.store.unreadable = true;
-		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> call(this.orders, kind));
+		// An outage would be waited out
+		this.store.failure = new LockStoreException("NOPERM", null);
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> call(this.orders, kind));
 		assertThat(isHeld(LOCK)).isFalse();
 	}
 

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 
 import io.distributedlock.CallSteps;
@@ -53,9 +54,13 @@ final class BlockingSteps extends LockInterceptor.Steps {
 			return leases;
 		}
 		try {
-			await(this.call.claim(leases));
+			CompletableFuture<?> claim = this.call.claim(leases);
 			if (this.call instanceof OnceCall once) {
+				awaitClaim(claim, once);
 				this.endOfWatch = once.beginOnThread(this.invocation);
+			}
+			else {
+				await(claim);
 			}
 			return leases;
 		}
@@ -69,6 +74,24 @@ final class BlockingSteps extends LockInterceptor.Steps {
 				release(leases, ex);
 			}
 			throw ex;
+		}
+	}
+
+	/**
+	 * Wait for the claim of a call. An interrupt ends its retries, but not the request
+	 * that is under way.
+	 */
+	private static void awaitClaim(CompletableFuture<?> claim, OnceCall once) {
+		try {
+			claim.get();
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
+			once.interrupted();
+			await(claim);
+		}
+		catch (ExecutionException ex) {
+			await(claim);
 		}
 	}
 
