@@ -2,6 +2,7 @@ package io.distributedlock.memory;
 
 import io.distributedlock.contract.AbstractAsyncLockOperationsContract;
 import io.distributedlock.contract.AbstractDeadlockContract;
+import io.distributedlock.contract.AbstractFailedRequestContract;
 import io.distributedlock.contract.AbstractForcedReleaseContract;
 import io.distributedlock.contract.AbstractFormerKeysContract;
 import io.distributedlock.contract.AbstractHoldTimeContract;
@@ -220,6 +221,16 @@ class MemoryContractTests {
 		@Override
 		protected LockStore createStore() {
 			return store();
+		}
+
+	}
+
+	@Nested
+	class FailedRequest extends AbstractFailedRequestContract {
+
+		@Override
+		protected LockStore createStore() {
+			return new MemoryLockStore();
 		}
 
 	}

@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import io.distributedlock.contract.AbstractAsyncLockOperationsContract;
 import io.distributedlock.contract.AbstractDeadlockContract;
+import io.distributedlock.contract.AbstractFailedRequestContract;
 import io.distributedlock.contract.AbstractForcedReleaseContract;
 import io.distributedlock.contract.AbstractForeignContentContract;
 import io.distributedlock.contract.AbstractFormerKeysContract;
@@ -226,6 +227,19 @@ class StandaloneContractIntegrationTests {
 
 	@Nested
 	class LockTokens extends AbstractLockTokenContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
+		}
+
+	}
+
+	@Nested
+	@Tag("full")
+	@Tag("nightly")
+	@Tag("boot-neutral")
+	class FailedRequest extends AbstractFailedRequestContract {
 
 		@Override
 		protected LockStore createStore() {

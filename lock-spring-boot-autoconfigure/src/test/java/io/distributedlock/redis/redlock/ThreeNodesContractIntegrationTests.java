@@ -10,6 +10,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockToken;
 import io.distributedlock.contract.AbstractAsyncLockOperationsContract;
 import io.distributedlock.contract.AbstractDeadlockContract;
+import io.distributedlock.contract.AbstractFailedRequestContract;
 import io.distributedlock.contract.AbstractForcedReleaseContract;
 import io.distributedlock.contract.AbstractForeignContentContract;
 import io.distributedlock.contract.AbstractFormerKeysContract;
@@ -389,6 +390,19 @@ class ThreeNodesContractIntegrationTests {
 			finally {
 				locks.stop();
 			}
+		}
+
+	}
+
+	@Nested
+	@Tag("full")
+	@Tag("nightly")
+	@Tag("boot-neutral")
+	class FailedRequest extends AbstractFailedRequestContract {
+
+		@Override
+		protected LockStore createStore() {
+			return store();
 		}
 
 	}
