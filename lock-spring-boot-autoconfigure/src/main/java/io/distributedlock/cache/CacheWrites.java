@@ -11,6 +11,7 @@ import java.util.function.LongSupplier;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.engine.PendingWrites;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
@@ -178,7 +179,7 @@ final class CacheWrites implements PendingWrites {
 		this.warnings.warn(logger,
 				("A write to cache '%s' was not confirmed while a lock was held: %s. The next holder may read an old "
 						+ "value. Check the Redis of the cache.")
-					.formatted(write.cache(), NestedExceptionUtils.getMostSpecificCause(failure)),
+					.formatted(write.cache(), Futures.clause(NestedExceptionUtils.getMostSpecificCause(failure))),
 				"cache");
 	}
 

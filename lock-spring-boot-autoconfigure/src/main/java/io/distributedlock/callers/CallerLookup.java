@@ -100,7 +100,7 @@ public final class CallerLookup {
 		return Futures.await(info, this.timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
 			Throwable cause = Futures.unwrapAll(failure);
 			String message = "The state of lock '%s' is unknown: %s. Check the lock store.".formatted(key,
-					Futures.reason(cause));
+					Futures.clause(Futures.reason(cause)));
 			return (cause instanceof TimeoutException || cause instanceof LockStoreUnavailableException)
 					? new LockStoreUnavailableException(message, cause) : new LockStoreException(message, cause);
 		});

@@ -240,8 +240,8 @@ final class LeaseOperations {
 
 	private static LockStoreUnavailableException notExtended(HeldLease lease, String reason,
 			@Nullable Throwable cause) {
-		return new LockStoreUnavailableException(
-				"Lock '%s' was not extended: %s. The lease remains as it was.".formatted(lease.key(), reason), cause);
+		return new LockStoreUnavailableException("Lock '%s' was not extended: %s. The lease remains as it was."
+			.formatted(lease.key(), Futures.clause(reason)), cause);
 	}
 
 	/**

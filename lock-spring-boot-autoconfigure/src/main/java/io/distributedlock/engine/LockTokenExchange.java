@@ -447,7 +447,8 @@ final class LockTokenExchange {
 
 	private static LockStoreUnavailableException unavailable(String key, String reason, @Nullable Throwable cause) {
 		return new LockStoreUnavailableException(
-				"The lock token of '%s' was not confirmed: %s. Try again later.".formatted(key, reason), cause);
+				"The lock token of '%s' was not confirmed: %s. Try again later.".formatted(key, Futures.clause(reason)),
+				cause);
 	}
 
 	private static void refuseToBlock(String key) {

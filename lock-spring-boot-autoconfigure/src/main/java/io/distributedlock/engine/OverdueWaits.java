@@ -9,6 +9,7 @@ import io.distributedlock.LockException;
 import io.distributedlock.LockNotReplicatedException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.Waiter.Phase;
+import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -277,8 +278,8 @@ final class OverdueWaits {
 		long waited = Duration.ofNanos(this.clock.nanoTime() - waiter.startedAt()).toMillis();
 		if (cause instanceof LockNotReplicatedException) {
 			return new LockNotReplicatedException(
-					"Lock '%s' was not acquired within %d ms: %s. ".formatted(waiter.key(), waited, cause.getMessage())
-							+ "Check that the replicas are there and keep up.",
+					"Lock '%s' was not acquired within %d ms: %s. ".formatted(waiter.key(), waited,
+							Futures.clause(cause.getMessage())) + "Check that the replicas are there and keep up.",
 					cause);
 		}
 		return new LockStoreUnavailableException(

@@ -9,6 +9,7 @@ import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.InvalidLockKeyException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockWarnings;
+import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.format.annotation.DurationFormat.Unit;
@@ -115,8 +116,8 @@ final class AttributeReader {
 			return check.apply(duration);
 		}
 		catch (IllegalArgumentException ex) {
-			throw invalid("Its %s %s is out of range.".formatted(attribute, quote(text, value)), ex.getMessage() + ".",
-					ex);
+			throw invalid("Its %s %s is out of range.".formatted(attribute, quote(text, value)),
+					Futures.clause(ex.getMessage()) + ".", ex);
 		}
 	}
 

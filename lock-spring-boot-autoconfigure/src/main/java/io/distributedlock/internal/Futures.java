@@ -13,6 +13,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Awaits and combines futures, and finds the failure that a future has wrapped.
@@ -132,6 +133,16 @@ public final class Futures {
 	public static String message(Throwable failure) {
 		String message = failure.getMessage();
 		return (message != null && !message.isBlank()) ? message : failure.getClass().getSimpleName();
+	}
+
+	/**
+	 * Return a reason without its final full stop, for a sentence that has its own.
+	 * @param reason a text or an exception
+	 * @return text for a message
+	 */
+	public static String clause(@Nullable Object reason) {
+		String text = String.valueOf(reason).strip();
+		return text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
 	}
 
 }

@@ -128,7 +128,7 @@ final class JobRequests {
 				}
 				String message = "The record of job '%s' is not available: %s. Check the lock store."
 					.formatted(LockException.printable(this.key), (cause instanceof TimeoutException)
-							? "no reply within " + this.timeout : Futures.message(cause));
+							? "no reply within " + this.timeout : Futures.clause(Futures.message(cause)));
 				throw temporary ? new LockStoreUnavailableException(message, cause)
 						: new LockStoreException(message, cause);
 			});

@@ -13,6 +13,7 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 
 import io.distributedlock.LockedSection;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.hibernate.HibernateLinkage;
 import io.distributedlock.transaction.resource.ThreadResources;
@@ -159,7 +160,7 @@ final class PersistenceContexts {
 							("Lock %s was released unused, as the entities that its call names could not be reloaded: %s. "
 									+ "If the database is not the cause, read them only inside the lock, or set "
 									+ "'distributed-lock.transaction.reload-entities' to false.")
-								.formatted(acquisition.describe(), ex),
+								.formatted(acquisition.describe(), Futures.clause(ex)),
 							ex);
 		}
 		return ends.isEmpty() ? null : () -> ends.forEach(Runnable::run);

@@ -17,6 +17,7 @@ import io.distributedlock.KeyText;
 import io.distributedlock.LockException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.interceptor.key.KeyEvaluation.Spelling;
+import io.distributedlock.internal.Futures;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
@@ -124,7 +125,7 @@ public final class LockKeyExpression {
 		}
 		catch (RuntimeException ex) {
 			throw new InvalidLockDefinitionException(location,
-					"Its key '%s' is not a SpEL expression: %s.".formatted(text, ex.getMessage()),
+					"Its key '%s' is not a SpEL expression: %s.".formatted(text, Futures.clause(ex.getMessage())),
 					"Write a SpEL expression, such as key = \"#orderId\", or put text into single quotes.", ex);
 		}
 	}
@@ -186,7 +187,7 @@ public final class LockKeyExpression {
 		catch (RuntimeException ex) {
 			String reason = (ex.getMessage() != null) ? ex.getMessage() : ex.toString();
 			throw new InvalidLockKeyException("%s could not be evaluated: %s. Check the expression and the arguments."
-				.formatted(this.description, reason), isPrintable(ex) ? ex : null);
+				.formatted(this.description, Futures.clause(reason)), isPrintable(ex) ? ex : null);
 		}
 	}
 

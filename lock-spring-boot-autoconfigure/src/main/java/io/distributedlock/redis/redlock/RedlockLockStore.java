@@ -393,7 +393,7 @@ public final class RedlockLockStore implements LockStore, AopInfrastructureBean 
 			NodeStatus node = nodes.get(i);
 			Duration skew = node.clockSkew();
 			if (!node.state().isVoting()) {
-				warnings.add("Node %s does not vote: %s.".formatted(node.address(), node.problem()));
+				warnings.add("Node %s does not vote: %s.".formatted(node.address(), Futures.clause(node.problem())));
 			}
 			if (skew != null && skew.abs().compareTo(this.settings.maxClockSkew()) > 0) {
 				warnings.add(
