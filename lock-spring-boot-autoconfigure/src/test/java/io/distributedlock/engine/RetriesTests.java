@@ -163,7 +163,11 @@ class RetriesTests {
 		await().until(() -> this.failures.get() > 0);
 		subscription.dispose();
 		await().until(() -> heldKeys().isEmpty());
-		await().during(Duration.ofMillis(200)).until(() -> this.log.warnings().isEmpty());
+		// One request may have been under way
+		int limit = this.failures.get() + 1;
+		await().during(Duration.ofMillis(300))
+			.atMost(Duration.ofSeconds(5))
+			.until(() -> this.failures.get() <= limit && this.log.warnings().isEmpty());
 		assertThat(this.runs).hasValue(0);
 	}
 
