@@ -97,7 +97,7 @@ final class BlockingAcquisitions {
 	 */
 	LockLease acquire(LockSpec wanted, LockToken token) {
 		LockTokenExchange tokens = this.lifecycle.engine(wanted).tokens();
-		Retries retries = this.lifecycle.retries(wanted);
+		Retries retries = this.lifecycle.retries(wanted.key(), wanted.waitTime());
 		LockSpec spec = tokens.lockOf(wanted, token, retries);
 		if (tokens.isUsedHere(spec, token)) {
 			return Objects.requireNonNull(acquire(spec.withMinHold(null), true));

@@ -149,11 +149,12 @@ final class EngineLifecycle {
 
 	/**
 	 * Return the retries of a call that begins now.
+	 * @param waitTime its wait time, or null for the default
 	 */
-	Retries retries(LockSpec spec) {
+	Retries retries(String key, @Nullable Duration waitTime) {
 		int stops = this.announcedStops.get();
-		return new Retries(spec.key(), Objects.requireNonNullElse(spec.waitTime(), this.settings.waitTime()),
-				this.runtime, this.retryExecutor, () -> this.stopped || this.announcedStops.get() != stops);
+		return new Retries(key, Objects.requireNonNullElse(waitTime, this.settings.waitTime()), this.runtime,
+				this.retryExecutor, () -> this.stopped || this.announcedStops.get() != stops);
 	}
 
 	/**

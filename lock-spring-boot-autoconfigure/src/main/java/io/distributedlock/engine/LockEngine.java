@@ -10,11 +10,11 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockNotAcquiredException;
-import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.callers.CallerLookup;
 import io.distributedlock.callers.CallerNotes;
@@ -81,11 +81,11 @@ final class LockEngine implements StoreListener {
 	 * @param transactionHooks the link to the transaction of each thread
 	 * @param listeners the listeners of all locks
 	 * @param completions runs the dependent stages of callers that did not block
-	 * @param retries creates the retries of a call
+	 * @param retries creates the retries of a call from its key and wait time
 	 */
 	LockEngine(LockStore store, LockSettings settings, EngineRuntime runtime, ThreadLeases threadLeases,
 			TransactionHooks transactionHooks, PendingWrites pendingWrites, List<LockListener> listeners,
-			Executor completions, Function<LockSpec, Retries> retries) {
+			Executor completions, BiFunction<String, @Nullable Duration, Retries> retries) {
 		LockClock clock = runtime.clock();
 		this.timer = runtime.timers().get();
 		OwnerIds ownerIds = runtime.ownerIds().apply(settings.application());

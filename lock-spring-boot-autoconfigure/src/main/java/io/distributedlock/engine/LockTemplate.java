@@ -395,7 +395,7 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 */
 	@InternalApi
 	public Retries retries(LockSpec spec) {
-		return this.lifecycle.retries(spec);
+		return this.lifecycle.retries(spec.key(), spec.waitTime());
 	}
 
 	/**

@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.stream.Stream;
 
 import io.distributedlock.InvalidLockTokenException;
@@ -74,11 +74,11 @@ final class LockTokenExchange {
 
 	private final WaitCoordinator waits;
 
-	private final Function<LockSpec, Retries> newRetries;
+	private final BiFunction<String, @Nullable Duration, Retries> newRetries;
 
 	LockTokenExchange(EngineServices services, ThreadLeases threadLeases, TransactionHooks transactionHooks,
 			BackgroundReleases releases, LeaseWatch watch, WaitCoordinator waits,
-			Function<LockSpec, Retries> newRetries) {
+			BiFunction<String, @Nullable Duration, Retries> newRetries) {
 		this.services = services;
 		this.clock = services.clock();
 		this.threadLeases = threadLeases;
@@ -106,8 +106,7 @@ final class LockTokenExchange {
 		boolean ofThisThread = entry.isAttached() && lease.thread() == Thread.currentThread();
 		boolean inTransaction = ofThisThread && this.transactionHooks.postponeRelease(() -> {
 		});
-		LockSpec spec = specOf(lease);
-		Retries retries = this.newRetries.apply(spec);
+		Retries retries = this.newRetries.apply(lease.key(), lease.waitTime());
 		try {
 			if (!retries.repeat(() -> transfer(lease, owner, ttl, retries), () -> isTransferable(lease, ttl))) {
 				throw new LockLostException(lease.key(),
@@ -115,7 +114,7 @@ final class LockTokenExchange {
 			}
 			// Release the lease only after the use has begun, so that a failure leaves
 			// the thread with a lease that guards its commit
-			LeaseHandle use = inTransaction ? begin(spec, token, false, retries) : null;
+			LeaseHandle use = inTransaction ? begin(specOf(lease), token, false, retries) : null;
 			entry.releaseAtOnce();
 			if (use != null) {
 				// A rollback releases the token, because the caller will then not get it,
@@ -180,12 +179,8 @@ final class LockTokenExchange {
 		return await(transferred, retries) && renew(owner.requests(lease.key(), ttl), 0, retries);
 	}
 
-	private LockSpec specOf(HeldLease lease) {
-		return LockSpec.of(lease.key())
-			.withName(lease.name())
-			.withTtl(lease.ttl())
-			.withRenew(true)
-			.withWaitTime(Objects.requireNonNullElse(lease.waitTime(), this.services.settings().waitTime()));
+	private static LockSpec specOf(HeldLease lease) {
+		return LockSpec.of(lease.key()).withName(lease.name()).withTtl(lease.ttl()).withRenew(true);
 	}
 
 	// A token is used
@@ -271,7 +266,7 @@ final class LockTokenExchange {
 	}
 
 	void extend(LockSpec wanted, LockToken token, Duration ttl) {
-		Retries retries = this.newRetries.apply(wanted);
+		Retries retries = this.newRetries.apply(wanted.key(), wanted.waitTime());
 		LockSpec spec = lockOf(wanted, token, retries);
 		String key = spec.key();
 		LockSpec.checkTtl(ttl);
@@ -320,7 +315,7 @@ final class LockTokenExchange {
 	}
 
 	ReleaseOutcome release(LockSpec wanted, LockToken token) {
-		Retries retries = this.newRetries.apply(wanted);
+		Retries retries = this.newRetries.apply(wanted.key(), wanted.waitTime());
 		LockSpec spec = lockOf(wanted, token, retries);
 		TokenUse own = ownUse(spec, token);
 		if (own != null) {
