@@ -93,7 +93,9 @@ class ClusterReplicationIntegrationTests {
 		LockSpec spec = SPEC.withKey("token");
 		RedisServerProcess replica = cluster.replicas()
 			.get(cluster.masters().indexOf(cluster.masterOf("{" + spec.key() + "}")));
-		try (LockLease lease = this.template.acquire(spec)) {
+		// The first lock may be slow, and the transfer is retried for the wait time
+		this.template.acquire(spec).close();
+		try (LockLease lease = this.template.acquire(spec.withWaitTime(Duration.ofSeconds(1)))) {
 			replica.pause();
 			assertThatExceptionOfType(LockStoreUnavailableException.class)
 				.isThrownBy(() -> lease.toLockToken(Duration.ofMinutes(10)));

@@ -49,7 +49,7 @@ abstract class AbstractMissingVotesTests extends AbstractVotesTests {
 			this.nodes.server(1).cli("DEL", "lock:{k}");
 			this.nodes.proxy(2).cutWhen((request) -> true);
 			assertThatExceptionOfType(LockStoreUnavailableException.class)
-				.isThrownBy(() -> locks.execute(SPEC, token, LockLease::key));
+				.isThrownBy(() -> locks.execute(SPEC.withWaitTime(Duration.ZERO), token, LockLease::key));
 			this.nodes.heal();
 			Awaitility.await()
 				.ignoreException(LockStoreUnavailableException.class)
