@@ -312,6 +312,7 @@ final class LockTokenExchange {
 		if (!renew(Stream.concat(Stream.of(useKey), owner.requests(key, ttl).stream()).toList(), 1, retries)) {
 			throw invalid(key);
 		}
+		await(this.services.store().awaitReplicas(owner.requests(key, ttl)), retries);
 	}
 
 	ReleaseOutcome release(LockSpec wanted, LockToken token) {

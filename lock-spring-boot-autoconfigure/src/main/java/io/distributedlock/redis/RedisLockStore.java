@@ -274,17 +274,10 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 	 */
 	@InternalApi
 	@Override
-	public CompletionStage<List<RenewReply>> renewDurably(List<LeaseRequest> requests) {
+	public CompletionStage<Void> awaitReplicas(List<LeaseRequest> requests) {
 		ReplicationGuard guard = session().guard();
-		if (guard == null || !this.waitForReplicas) {
-			return renew(requests);
-		}
-		return renew(requests).thenCompose(
-				(replies) -> Futures
-					.allOf(IntStream.range(0, requests.size())
-						.filter((i) -> replies.get(i) == RenewReply.RENEWED)
-						.mapToObj((i) -> guard.confirm(requests.get(i))))
-					.thenApply((confirmed) -> replies));
+		return (guard != null && this.waitForReplicas) ? Futures.allOf(requests.stream().map(guard::confirm))
+				: CompletableFuture.completedStage(null);
 	}
 
 	@Override

@@ -106,11 +106,6 @@ public final class CompanionKeysStore implements LockStore {
 		return staged(() -> renewAll(requests));
 	}
 
-	@Override
-	public CompletionStage<List<RenewReply>> renewDurably(List<LeaseRequest> requests) {
-		return staged(() -> this.store.renewDurably(requests));
-	}
-
 	private CompletionStage<List<RenewReply>> renewAll(List<LeaseRequest> requests) {
 		if (requests.stream().allMatch((request) -> request.companionKeys() == null)) {
 			return this.store.renew(requests);
@@ -153,6 +148,11 @@ public final class CompanionKeysStore implements LockStore {
 			CompanionKeysClaim claim = request.companionKeys();
 			return (claim != null) ? keys(request, claim).keep() : this.store.keep(request);
 		});
+	}
+
+	@Override
+	public CompletionStage<Void> awaitReplicas(List<LeaseRequest> requests) {
+		return staged(() -> this.store.awaitReplicas(requests));
 	}
 
 	@Override

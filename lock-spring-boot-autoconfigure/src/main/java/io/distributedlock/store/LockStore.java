@@ -129,16 +129,15 @@ public interface LockStore {
 	CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests);
 
 	/**
-	 * Renew leases as {@link #renew} does, and wait until the renewal survives a
-	 * failover, if the store is set to do so. A lock token needs this, because nothing
-	 * renews it again on the new primary.
-	 * @param requests the leases, without companion keys
-	 * @return the replies, in order
+	 * Wait until leases that were just renewed survive a failover, if the store is set to
+	 * do so. A lock token needs this, because nothing renews it on the new primary.
+	 * @param requests the leases, as they were renewed
+	 * @return a stage that fails if that is not confirmed
 	 * @hidden
 	 */
 	@InternalApi
-	default CompletionStage<List<RenewReply>> renewDurably(List<LeaseRequest> requests) {
-		return renew(requests);
+	default CompletionStage<Void> awaitReplicas(List<LeaseRequest> requests) {
+		return CompletableFuture.completedStage(null);
 	}
 
 	/**

@@ -90,7 +90,8 @@ class ReplacedNodeIntegrationTests {
 	}
 
 	private RedisServerProcess node() {
-		return RedisServerProcess.startClusterNode("--cluster-enabled", "yes", "--repl-diskless-sync", "no", "--cluster-announce-port", Integer.toString(this.name.port()));
+		return RedisServerProcess.startClusterNode("--cluster-enabled", "yes", "--repl-diskless-sync", "no",
+				"--cluster-announce-port", Integer.toString(this.name.port()));
 	}
 
 }

@@ -15,6 +15,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.LockToken;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.AcquireReply.Granted;
@@ -170,6 +171,29 @@ class WaitForReplicasIntegrationTests {
 		acquire(store);
 		assertThat(this.primary.commandCalls()).containsKey("wait").doesNotContainKey("info");
 		assertThat(renewalsOfTwentyLocks(store)).isGreaterThanOrEqualTo(21);
+	}
+
+	@Test
+	void extensionOfALockTokenWaitsForTheReplicas() {
+		ReplicatedRedis.awaitConfirmations(this.primary, 1);
+		application(this.primary).run((context) -> {
+			LockOperations locks = context.getBean(LockOperations.class);
+			LockSpec spec = LockSpec.of("k");
+			LockToken token = locks.execute(spec, (lease) -> lease.toLockToken(Duration.ofHours(2)));
+			// During a use, the extension takes no lock that would need the replicas
+			// anyway
+			locks.execute(spec, token, (lease) -> {
+				this.redis.replica().pause();
+				assertThatExceptionOfType(LockStoreUnavailableException.class)
+					.isThrownBy(() -> locks.extend(spec.withWaitTime(Duration.ZERO), token, Duration.ofHours(3)))
+					.withMessageContaining("0 of 1 replica(s)");
+				this.redis.replica().resume();
+				return null;
+			});
+			locks.extend(spec, token, Duration.ofHours(5));
+			assertThat((Long) this.redis.replica().cli("PTTL", "lock:{k}"))
+				.isGreaterThan(Duration.ofHours(4).toMillis());
+		});
 	}
 
 	@Test
