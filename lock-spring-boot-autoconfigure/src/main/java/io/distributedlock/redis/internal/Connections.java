@@ -94,7 +94,7 @@ public final class Connections {
 			logger.warn(("The connections for locks were not closed properly: %s. The shutdown goes on. "
 					+ "Do not block the threads of Lettuce, and let Spring end the ClientResources as a bean.")
 				.formatted((ex instanceof TimeoutException) ? "Lettuce took more than " + limit.toMillis() + " ms"
-						: Futures.unwrapAll(ex)));
+						: Futures.clause(Futures.unwrapAll(ex))));
 		}
 		catch (InterruptedException ex) {
 			thread.interrupt();

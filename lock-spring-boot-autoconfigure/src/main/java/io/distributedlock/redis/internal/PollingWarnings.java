@@ -3,6 +3,7 @@ package io.distributedlock.redis.internal;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
 
 /**
@@ -67,7 +68,7 @@ final class PollingWarnings {
 	private void warn(Throwable cause, String advice) {
 		logger.warn(("Waiters poll for their locks, which is slower and costs more commands, and holders learn of a "
 				+ "forced release only when they renew, because %s refused: %s. %s")
-			.formatted(this.server, RedisErrors.withoutFullStop(cause.getMessage()), advice));
+			.formatted(this.server, Futures.clause(cause.getMessage()), advice));
 	}
 
 }

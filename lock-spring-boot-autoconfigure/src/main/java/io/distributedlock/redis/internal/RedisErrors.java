@@ -208,7 +208,7 @@ public final class RedisErrors {
 			remedy += " If 'spring.data.redis.host' is a Sentinel, set 'spring.data.redis.sentinel.master' and "
 					+ "'spring.data.redis.sentinel.nodes' instead.";
 		}
-		return new LockStoreException("Redis refused %s: %s. %s".formatted(what, withoutFullStop(message), remedy),
+		return new LockStoreException("Redis refused %s: %s. %s".formatted(what, Futures.clause(message), remedy),
 				failure);
 	}
 
@@ -230,11 +230,6 @@ public final class RedisErrors {
 			.orElseGet(() -> REMEDIES.getOrDefault(code(message), "Check the configuration of Redis."));
 	}
 
-	static String withoutFullStop(@Nullable String message) {
-		String text = String.valueOf(message).strip();
-		return text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
-	}
-
 	private static String describe(Throwable failure) {
 		if (failure instanceof CancellationException) {
 			return "the connection was lost";
@@ -242,7 +237,7 @@ public final class RedisErrors {
 		// Before Redis 7, some errors in scripts end with a line break
 		String message = Futures.message(failure).strip();
 		String remedy = REMEDIES_OF_ADDRESSES.get(code(message));
-		return (remedy != null) ? withoutFullStop(message) + ". " + remedy : message;
+		return (remedy != null) ? Futures.clause(message) + ". " + remedy : message;
 	}
 
 	private static boolean isRefusal(Throwable failure) {
