@@ -6,6 +6,8 @@ import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 
 /**
  * Requires the number of replicas that {@code min-replicas} names.
+ *
+ * @param required that number, and how long to wait for them
  */
 record FixedReplicas(RequiredReplicas required) implements ReplicaPolicy {
 
