@@ -85,19 +85,19 @@ final class ReplicaWatch implements ReplicaPolicy {
 	@Override
 	public CompletionStage<Void> start() {
 		this.polling.by(System.nanoTime() + INTERVAL);
+		long grace = KnownReplicas.GRACE.toNanos();
 		// The further second is for the answer of the Sentinels
-		return poll().thenCompose(
-				(ignored) -> awaitMissingReplicas(System.nanoTime() + KnownReplicas.GRACE.toNanos() + INTERVAL));
+		return poll().thenCompose((ignored) -> awaitMissingReplicas(grace, System.nanoTime() + grace + INTERVAL));
 	}
 
-	private CompletionStage<Void> awaitMissingReplicas(long deadline) {
+	private CompletionStage<Void> awaitMissingReplicas(long pause, long deadline) {
 		if (this.stopped || System.nanoTime() - deadline >= 0
 				|| this.primaries.values().stream().noneMatch((primary) -> primary.replicas.missesReplica())) {
 			return CompletableFuture.completedStage(null);
 		}
-		return CompletableFuture.runAsync(this::expire, LockTimer.SHARED.after(FRESH))
+		return CompletableFuture.runAsync(this::expire, LockTimer.SHARED.after(pause))
 			.thenCompose((waited) -> poll())
-			.thenCompose((polled) -> awaitMissingReplicas(deadline));
+			.thenCompose((polled) -> awaitMissingReplicas(FRESH, deadline));
 	}
 
 	@Override
