@@ -307,12 +307,13 @@ final class LockTokenExchange {
 	}
 
 	private void extend(String key, TokenOwner owner, LeaseRequest useKey, Duration ttl, Retries retries) {
+		List<LeaseRequest> locks = owner.requests(key, ttl);
 		// The use key is renewed only so that a quorum knows which nodes count. Its loss
 		// does not make the token invalid
-		if (!renew(Stream.concat(Stream.of(useKey), owner.requests(key, ttl).stream()).toList(), 1, retries)) {
+		if (!renew(Stream.concat(Stream.of(useKey), locks.stream()).toList(), 1, retries)) {
 			throw invalid(key);
 		}
-		await(this.services.store().awaitReplicas(owner.requests(key, ttl)), retries);
+		await(this.services.store().awaitReplicas(locks), retries);
 	}
 
 	ReleaseOutcome release(LockSpec wanted, LockToken token) {

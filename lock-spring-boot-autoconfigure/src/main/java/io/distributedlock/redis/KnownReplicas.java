@@ -83,10 +83,17 @@ final class KnownReplicas {
 	 * Return how many replicas count at a time of the monotonic clock.
 	 */
 	synchronized int count(long now) {
+		forgetAbsent(now);
+		return this.present.size() + this.absentSince.size();
+	}
+
+	/**
+	 * Forget the replicas that have left and cannot have been promoted.
+	 */
+	private void forgetAbsent(long now) {
 		LongPredicate doubt = this.mayBePromoted;
 		this.absentSince.values()
 			.removeIf((since) -> now - since >= GRACE.toNanos() && (doubt == null || !doubt.test(since)));
-		return this.present.size() + this.absentSince.size();
 	}
 
 	/**
@@ -141,12 +148,13 @@ final class KnownReplicas {
 			startAnew(id, now);
 		}
 		follow(offsets(info), now);
+		forgetAbsent(now);
 		if (this.target == 0 || now - this.targetSince > TIME_TO_REACH) {
 			this.target = Long.parseLong(offset);
 			this.targetSince = now;
 		}
 		// Only a primary that has had a replica has a backlog
-		if (count(now) == 0 && this.starting && "1".equals(fields.get("repl_backlog_active"))) {
+		if (this.starting && count(now) == 0 && "1".equals(fields.get("repl_backlog_active"))) {
 			this.absentSince.put(UNSEEN, now);
 		}
 		this.starting = false;
