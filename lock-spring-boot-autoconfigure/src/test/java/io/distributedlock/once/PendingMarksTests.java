@@ -154,7 +154,9 @@ class PendingMarksTests {
 		this.store.unreadable = true;
 		// An outage would be waited out
 		this.store.failure = new LockStoreException("NOPERM", null);
-		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> call(this.orders, kind));
+		assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> call(this.orders, kind))
+			.isExactlyInstanceOf(LockStoreException.class)
+			.withMessageContaining("NOPERM");
 		assertThat(isHeld(LOCK)).isFalse();
 	}
 
