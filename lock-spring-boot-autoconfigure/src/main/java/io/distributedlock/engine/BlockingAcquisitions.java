@@ -103,7 +103,7 @@ final class BlockingAcquisitions {
 			return Objects.requireNonNull(acquire(spec.withMinHold(null), true));
 		}
 		this.lifecycle.transactionHooks().beforeAcquire(spec);
-		LeaseHandle lease = tokens.begin(spec, token, false, retries);
+		LeaseHandle lease = tokens.begin(spec, token, UseKey.Purpose.ACTION, retries);
 		beginLockedCode(List.of(spec), List.of(lease), true, spec.isFenced());
 		return lease;
 	}

@@ -153,7 +153,7 @@ final class EngineLifecycle {
 	 */
 	Retries retries(String key, @Nullable Duration waitTime) {
 		int stops = this.announcedStops.get();
-		return new Retries(key, Objects.requireNonNullElse(waitTime, this.settings.waitTime()), this.runtime,
+		return new Retries(key, Objects.requireNonNullElse(waitTime, this.settings.waitTime()), this.settings.responseTimeout(), this.runtime,
 				this.retryExecutor, () -> this.stopped || this.announcedStops.get() != stops);
 	}
 

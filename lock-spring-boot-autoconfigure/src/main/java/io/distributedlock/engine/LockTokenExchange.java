@@ -1,34 +1,23 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
 import java.util.stream.Stream;
 
 import io.distributedlock.InvalidLockTokenException;
 import io.distributedlock.KeySpellings;
 import io.distributedlock.LockException;
-import io.distributedlock.LockHolder;
-import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockLostException;
-import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
-import io.distributedlock.LockStoreException;
-import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.LockThreads;
 import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
-import io.distributedlock.internal.Futures;
-import io.distributedlock.store.AcquireReply;
+import io.distributedlock.engine.UseKey.Purpose;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
-import io.distributedlock.store.RenewReply;
 import io.distributedlock.store.TokenOwner;
 import io.distributedlock.store.TokenUse;
 import org.jspecify.annotations.Nullable;
@@ -41,28 +30,15 @@ import org.springframework.util.Assert;
  * ordinary lease to the rest of the engine. All methods block.
  * <p>
  * If the store fails, {@link Retries} repeats a call from its first request. A failed
- * attempt gives its use key back, so that the key cannot expire between two attempts.
+ * attempt gives its {@link UseKey} back, so that the key cannot expire between two attempts.
  */
 final class LockTokenExchange {
-
-	/**
-	 * The suffix of the owner ID with which an extension takes the use key, for a few
-	 * round trips only. Other uses wait for it, so that a periodic extension never makes
-	 * a save fail.
-	 */
-	private static final String EXTENDING = "-extending";
-
-	private static final long POLL_INTERVAL = Duration.ofMillis(5).toNanos();
-
-	/**
-	 * How often to ask for a use key that an action holds. The action may take long, and
-	 * the extension or release that waits for it is not urgent.
-	 */
-	private static final long SLOW_POLL_INTERVAL = Duration.ofMillis(50).toNanos();
 
 	private final EngineServices services;
 
 	private final LockClock clock;
+
+	private final TokenRequests requests;
 
 	private final ThreadLeases threadLeases;
 
@@ -81,6 +57,7 @@ final class LockTokenExchange {
 			BiFunction<String, @Nullable Duration, Retries> newRetries) {
 		this.services = services;
 		this.clock = services.clock();
+		this.requests = new TokenRequests(services);
 		this.threadLeases = threadLeases;
 		this.transactionHooks = transactionHooks;
 		this.releases = releases;
@@ -114,7 +91,7 @@ final class LockTokenExchange {
 			}
 			// Release the lease only after the use has begun, so that a failure leaves
 			// the thread with a lease that guards its commit
-			LeaseHandle use = inTransaction ? begin(specOf(lease), token, false, retries) : null;
+			LeaseHandle use = inTransaction ? begin(specOf(lease), token, Purpose.ACTION, retries) : null;
 			entry.releaseAtOnce();
 			if (use != null) {
 				// A rollback releases the token, because the caller will then not get it,
@@ -176,7 +153,7 @@ final class LockTokenExchange {
 			throw ex;
 		}
 		// The renewal prolongs the counter key, which shows since when the lock is held
-		return await(transferred, retries) && renew(owner.requests(lease.key(), ttl), 0, retries);
+		return TokenRequests.await(transferred, retries) && this.requests.renew(owner.requests(lease.key(), ttl), 0, retries);
 	}
 
 	private static LockSpec specOf(HeldLease lease) {
@@ -197,7 +174,7 @@ final class LockTokenExchange {
 		refuseToBlock(spec.key());
 		TokenUse own = ownUse(stored, token);
 		TokenOwner owner = (own != null) ? own.owner()
-				: TokenOwner.parse(retries.repeat(() -> inspect(stored.key(), retries)).holder());
+				: TokenOwner.parse(retries.repeat(() -> this.requests.inspect(stored.key(), retries)).holder());
 		return (owner != null && owner.isOf(token, stored.key()) && !owner.formerKeys().contains(spec.key())) ? stored
 				: spec;
 	}
@@ -229,32 +206,29 @@ final class LockTokenExchange {
 
 	/**
 	 * Begin a use, as a lease of the current thread.
-	 * @param waitsForUse whether to wait for the end of another use
 	 */
-	LeaseHandle begin(LockSpec spec, LockToken token, boolean waitsForUse, Retries retries) {
+	LeaseHandle begin(LockSpec spec, LockToken token, Purpose purpose, Retries retries) {
 		refuseToBlock(spec.key());
-		Set<String> ownIds = new HashSet<>();
-		return retries.repeat(() -> beginOnce(spec, token, waitsForUse, ownIds, retries));
+		UseKey useKey = new UseKey(this.services, this.releases, purpose, retries);
+		return retries.repeat(() -> beginOnce(spec, token, useKey, retries));
 	}
 
-	private LeaseHandle beginOnce(LockSpec wanted, LockToken token, boolean waitsForUse, Set<String> ownIds,
-			Retries retries) {
+	private LeaseHandle beginOnce(LockSpec wanted, LockToken token, UseKey useKey, Retries retries) {
 		String key = wanted.key();
-		TokenOwner owner = ownerOf(inspect(key, retries), token);
+		TokenOwner owner = ownerOf(this.requests.inspect(key, retries), token);
 		LockSpec spec = KeySpellings.add(wanted.withMinHold(null),
 				owner.formerKeys().stream().filter((other) -> !other.equals(key)).toList());
 		Duration ttl = QueueKey.of(spec, this.services.settings()).ttl();
-		LeaseRequest useKey = takeUseKey(key, owner, ttl, "", waitsForUse, ownIds, retries);
-		LeaseRequest request = useKey;
+		LeaseRequest request = useKey.take(key, owner, ttl);
 		try {
 			// Read the lock again, because another use may have extended the token before
 			// this one got the use key
 			long sentAt = this.clock.nanoTime();
-			LockState state = inspect(key, retries);
+			LockState state = this.requests.inspect(key, retries);
 			ownerOf(state, token);
 			request = new TokenUse(owner, sentAt + state.remaining().toNanos(), this.clock::nanoTime).request(key,
-					useKey.owner(), ttl);
-			if (!renew(List.of(request), 0, retries)) {
+					request.owner(), ttl);
+			if (!this.requests.renew(List.of(request), 0, retries)) {
 				throw invalid(key);
 			}
 			return this.waits.adopt(spec, request, owner.fencingToken(), retries.startedAt(), sentAt);
@@ -275,14 +249,14 @@ final class LockTokenExchange {
 		Duration maxHold = options.maxHold();
 		Assert.isTrue(maxHold == null || ttl.compareTo(maxHold) <= 0,
 				() -> "'ttl' must not be longer than 'maxHold' (%s) but is %s".formatted(maxHold, ttl));
-		Set<String> ownIds = new HashSet<>();
+		UseKey useKey = new UseKey(this.services, this.releases, Purpose.EXTENSION, retries);
 		retries.repeat(() -> {
-			extendOnce(spec, token, ttl, options.ttl(), ownIds, retries);
+			extendOnce(spec, token, ttl, options.ttl(), useKey, retries);
 			return true;
 		});
 	}
 
-	private void extendOnce(LockSpec spec, LockToken token, Duration ttl, Duration useTtl, Set<String> ownIds,
+	private void extendOnce(LockSpec spec, LockToken token, Duration ttl, Duration useTtl, UseKey useKey,
 			Retries retries) {
 		String key = spec.key();
 		HeldLease lease = this.threadLeases.find(key);
@@ -294,15 +268,13 @@ final class LockTokenExchange {
 			own.extendedTo(end);
 			return;
 		}
-		TokenOwner owner = ownerOf(inspect(key, retries), token);
-		// Wait for a running use. A refusal would make a client that extends during its
-		// own save believe that it has lost the lock
-		LeaseRequest useKey = takeUseKey(key, owner, useTtl, EXTENDING, true, ownIds, retries);
+		TokenOwner owner = ownerOf(this.requests.inspect(key, retries), token);
+		LeaseRequest taken = useKey.take(key, owner, useTtl);
 		try {
-			extend(key, owner, useKey, ttl, retries);
+			extend(key, owner, taken, ttl, retries);
 		}
 		finally {
-			this.releases.release(useKey);
+			this.releases.release(taken);
 		}
 	}
 
@@ -310,10 +282,10 @@ final class LockTokenExchange {
 		List<LeaseRequest> locks = owner.requests(key, ttl);
 		// The use key is renewed only so that a quorum knows which nodes count. Its loss
 		// does not make the token invalid
-		if (!renew(Stream.concat(Stream.of(useKey), locks.stream()).toList(), 1, retries)) {
+		if (!this.requests.renew(Stream.concat(Stream.of(useKey), locks.stream()).toList(), 1, retries)) {
 			throw invalid(key);
 		}
-		await(this.services.store().awaitReplicas(locks), retries);
+		TokenRequests.await(this.services.store().awaitReplicas(locks), retries);
 	}
 
 	ReleaseOutcome release(LockSpec wanted, LockToken token) {
@@ -324,9 +296,7 @@ final class LockTokenExchange {
 			own.releaseAtEnd();
 			return ReleaseOutcome.STILL_HELD;
 		}
-		// Wait for a running use, because a client that leaves during its own save cannot
-		// repeat the release
-		LeaseHandle use = begin(spec, token, true, retries);
+		LeaseHandle use = begin(spec, token, Purpose.RELEASE, retries);
 		useOf(use).releaseAtEnd();
 		return use.release();
 	}
@@ -347,105 +317,6 @@ final class LockTokenExchange {
 		return new InvalidLockTokenException(("The lock token does not hold lock '%s': it has expired, was released, "
 				+ "revoked or altered, or belongs to another lock. Acquire the lock again, and read the data again.")
 			.formatted(key));
-	}
-
-	/**
-	 * Acquire the token's use key, which keeps other uses of the token out.
-	 * <p>
-	 * Each attempt has an owner ID of its own. So neither a failed request that arrives
-	 * late nor its release can touch the key of a later attempt.
-	 * @param waitsForUse whether to wait for a use that is more than an extension
-	 * @param ownIds the owner IDs of the attempts of this call so far
-	 */
-	private LeaseRequest takeUseKey(String key, TokenOwner owner, Duration ttl, String purpose, boolean waitsForUse,
-			Set<String> ownIds, Retries retries) {
-		LeaseRequest request = new LeaseRequest(owner.useKey(), this.services.ownerIds().next() + purpose, ttl);
-		ownIds.add(request.owner());
-		long startedAt = this.clock.nanoTime();
-		try {
-			while (true) {
-				AcquireReply reply = await(this.services.store().acquire(request, false), retries);
-				if (!(reply instanceof AcquireReply.Busy busy)) {
-					Assert.state(reply instanceof AcquireReply.Granted, "A failed request must fail its stage");
-					return request;
-				}
-				if (ownIds.contains(busy.holder()) && !busy.holder().equals(request.owner())) {
-					throw unavailable(key, "the store has not yet released an earlier request of this call", null);
-				}
-				// The wait is also brief if a quorum names this owner as the holder,
-				// which it does if it has granted an earlier request
-				boolean brief = busy.holder().endsWith(EXTENDING) || busy.holder().equals(request.owner());
-				long now = this.clock.nanoTime();
-				if ((!waitsForUse || retries.timeLeft() <= 0) && (!brief
-						|| now - startedAt > retries.timeout(this.services.settings().responseTimeout()).toNanos())) {
-					throw inUse(key, owner, busy, Duration.ofNanos(now - retries.startedAt()));
-				}
-				LockSupport.parkNanos(brief ? POLL_INTERVAL : SLOW_POLL_INTERVAL);
-				if (Thread.currentThread().isInterrupted()) {
-					throw new LockInterruptedException(key);
-				}
-			}
-		}
-		catch (LockStoreUnavailableException ex) {
-			this.releases.releaseUnanswered(request);
-			throw ex;
-		}
-		catch (RuntimeException ex) {
-			this.releases.release(request);
-			throw ex;
-		}
-	}
-
-	private static LockNotAcquiredException inUse(String key, TokenOwner owner, AcquireReply.Busy busy,
-			Duration waited) {
-		LockHolder user = OwnerIds.describe(busy.holder(), busy.heldFor());
-		return LockNotAcquiredException.refused(key, waited, "another call uses its lock token", (user != null)
-				? new LockHolder(user.application(), user.host(), user.pid(), user.since(), owner.label()) : null, null,
-				List.of());
-	}
-
-	// The store is asked
-
-	private LockState inspect(String key, Retries retries) {
-		return await(this.services.store().inspect(key), retries);
-	}
-
-	/**
-	 * Renew leases. If the result is unknown, try once more: a node of a quorum that has
-	 * missed the use key gets it with the first renewal, and counts in the second.
-	 * @param ignored how many of the first replies do not matter
-	 */
-	private boolean renew(List<LeaseRequest> requests, int ignored, Retries retries) {
-		for (int attempt = 0; attempt < 2; attempt++) {
-			List<RenewReply> replies = await(this.services.store().renew(requests), retries);
-			RenewReply reply = RenewReply.ofAll(replies.subList(ignored, replies.size()));
-			if (reply != RenewReply.UNKNOWN) {
-				return reply == RenewReply.RENEWED;
-			}
-		}
-		throw unavailable(retries.key(), "the store cannot tell who holds the lock", null);
-	}
-
-	private <T> T await(CompletionStage<T> reply, Retries retries) {
-		String key = retries.key();
-		Duration timeout = retries.timeout(this.services.settings().responseTimeout());
-		return Futures.await(reply, timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
-			if (failure instanceof TimeoutException) {
-				return unavailable(key, "the store gave no reply within " + timeout, null);
-			}
-			Throwable cause = Futures.unwrapAll(failure);
-			if (cause instanceof LockStoreUnavailableException) {
-				return unavailable(key, Futures.reason(cause), cause);
-			}
-			return new LockStoreException(
-					"The store has refused the lock token of '%s': %s".formatted(key, Futures.reason(cause)), cause);
-		});
-	}
-
-	private static LockStoreUnavailableException unavailable(String key, String reason, @Nullable Throwable cause) {
-		return new LockStoreUnavailableException(
-				"The lock token of '%s' was not confirmed: %s. Try again later.".formatted(key, Futures.clause(reason)),
-				cause);
 	}
 
 	private static void refuseToBlock(String key) {

@@ -32,6 +32,8 @@ public final class Retries {
 
 	private final String key;
 
+	private final Duration responseTimeout;
+
 	private final EngineRuntime runtime;
 
 	private final Executor pool;
@@ -48,8 +50,9 @@ public final class Retries {
 
 	private volatile @Nullable RuntimeException abortedWith;
 
-	Retries(String key, Duration waitTime, EngineRuntime runtime, Executor pool, BooleanSupplier stopping) {
+	Retries(String key, Duration waitTime, Duration responseTimeout, EngineRuntime runtime, Executor pool, BooleanSupplier stopping) {
 		this.key = key;
+		this.responseTimeout = responseTimeout;
 		this.runtime = runtime;
 		this.pool = pool;
 		this.stopping = stopping;
@@ -72,12 +75,11 @@ public final class Retries {
 	/**
 	 * Return how long to wait for a reply. Once a step has been repeated, all requests
 	 * share one response timeout beyond the wait time.
-	 * @param responseTimeout the timeout of a single request
 	 * @return the timeout of the next request
 	 */
-	public Duration timeout(Duration responseTimeout) {
+	public Duration timeout() {
 		long overdue = (this.failure != null) ? Math.max(-timeLeft(), 0) : 0;
-		return responseTimeout.minusNanos(Math.min(overdue, responseTimeout.toNanos()));
+		return this.responseTimeout.minusNanos(Math.min(overdue, this.responseTimeout.toNanos()));
 	}
 
 	/**

@@ -21,7 +21,6 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.Retries;
 import io.distributedlock.internal.Futures;
@@ -61,20 +60,16 @@ public final class Marks {
 
 	private final Supplier<LockOperations> operations;
 
-	private final SingletonSupplier<LockSettings> settings;
-
 	private final SingletonSupplier<CommitWatch> commits;
 
 	/**
 	 * Create the marks. No bean is used before the first call.
 	 * @param operations supplies the locks
-	 * @param beans has the settings of the locks and the {@link CommitWatch}, if any
+	 * @param beans has the {@link CommitWatch}, if any
 	 */
 	public Marks(Supplier<LockOperations> operations, BeanFactory beans) {
 		this.operations = operations;
 		this.writer = new MarkWriter(operations);
-		this.settings = SingletonSupplier
-			.of(() -> beans.getBeanProvider(LockSettings.class).getIfUnique(LockSettings::defaults));
 		this.commits = SingletonSupplier
 			.of(() -> beans.getBeanProvider(CommitWatch.class).getIfAvailable(() -> CommitWatch.NONE));
 	}
@@ -181,7 +176,7 @@ public final class Marks {
 
 	private CompletionStage<Optional<Duration>> readInTime(LockTemplate template, Mark mark, Retries retries) {
 		return LockTimer.SHARED
-			.limit(read(template, mark), retries.timeout(this.settings.obtain().responseTimeout()).toNanos())
+			.limit(read(template, mark), retries.timeout().toNanos())
 			.exceptionallyCompose((failure) -> CompletableFuture.failedFuture((Futures
 				.unwrapAll(failure) instanceof TimeoutException) ? new LockStoreUnavailableException(
 						"It is unknown whether %s has already run for lock '%s': the store gave no reply in time. Check the store."
