@@ -259,6 +259,16 @@ public record KeySpellings(String current, List<String> formerKeys, String posit
 		return (lease instanceof LeaseWithFormerKey joined) ? ofCurrentKey(joined.current()) : lease;
 	}
 
+	/**
+	 * Return the leases that the store has granted for a lock.
+	 * @param lease a lease that may have been {@link #join joined} from others
+	 * @return its parts, or the lease itself
+	 */
+	public static Stream<LockLease> partsOf(LockLease lease) {
+		return (lease instanceof LeaseWithFormerKey joined)
+				? Stream.of(joined.current(), joined.former()).flatMap(KeySpellings::partsOf) : Stream.of(lease);
+	}
+
 	private static String positionOf(LockSpec spec) {
 		KeySpellings spellings = spec.spellings();
 		return (spellings != null) ? spellings.position : spec.key();

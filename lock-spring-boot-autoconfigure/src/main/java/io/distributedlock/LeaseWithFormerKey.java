@@ -32,6 +32,10 @@ final class LeaseWithFormerKey extends ThreadBoundLease {
 		return this.current;
 	}
 
+	LockLease former() {
+		return this.former;
+	}
+
 	@Override
 	public String key() {
 		return this.current.key();

@@ -51,12 +51,6 @@ final class EngineLifecycle {
 
 	private final Executor completions;
 
-	/**
-	 * Runs retries. It is a pool of its own, because the callers that wait for them may
-	 * occupy all threads of the other one.
-	 */
-	private final Executor retryExecutor;
-
 	private final AtomicInteger announcedStops = new AtomicInteger();
 
 	private final ReentrantLock transition = new ReentrantLock();
@@ -85,7 +79,6 @@ final class EngineLifecycle {
 		this.runtime = runtime;
 		this.threadLeases = threadLeases;
 		this.completions = completions;
-		this.retryExecutor = runtime.pools().get();
 	}
 
 	TransactionHooks transactionHooks() {
@@ -153,8 +146,12 @@ final class EngineLifecycle {
 	 */
 	Retries retries(String key, @Nullable Duration waitTime) {
 		int stops = this.announcedStops.get();
-		return new Retries(key, Objects.requireNonNullElse(waitTime, this.settings.waitTime()), this.settings.responseTimeout(), this.runtime,
-				this.retryExecutor, () -> this.stopped || this.announcedStops.get() != stops);
+		return new Retries(key, Objects.requireNonNullElse(waitTime, this.settings.waitTime()),
+				this.settings.responseTimeout(), this.runtime, () -> this.stopped || this.announcedStops.get() != stops,
+				() -> {
+					LockEngine running = this.engine;
+					return running != null && running.watchers().needThread(key);
+				});
 	}
 
 	/**

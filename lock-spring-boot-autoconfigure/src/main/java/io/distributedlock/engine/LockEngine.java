@@ -222,7 +222,7 @@ final class LockEngine implements StoreListener {
 		return find(lease).filter((held) -> held.restOfMinHold(this.services.clock().nanoTime()) > 0).isPresent();
 	}
 
-	private Optional<HeldLease> find(LockLease lease) {
+	Optional<HeldLease> find(LockLease lease) {
 		List<HeldLease> ofKey = new ArrayList<>();
 		this.queues.forEachQueue(lease.key(), (queue) -> queue.addLeasesTo(ofKey));
 		ofKey.removeIf(HeldLease::hasEnded);
@@ -231,6 +231,10 @@ final class LockEngine implements StoreListener {
 
 	StoreHealth health() {
 		return this.services.health();
+	}
+
+	Watchers watchers() {
+		return this.watchers;
 	}
 
 	LeaseWatch watch() {

@@ -399,6 +399,18 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	}
 
 	/**
+	 * Return the leases of a call whose next step may be retried.
+	 * @param mark the mark that the step looks for
+	 * @param leases the leases, whose work has not begun
+	 * @return the leases
+	 * @hidden
+	 */
+	@InternalApi
+	public UnusedLeases unusedLeases(LockSpec mark, Collection<LockLease> leases) {
+		return new UnusedLeases(this.lifecycle.engine(mark), this.clock, leases);
+	}
+
+	/**
 	 * Return the store of the locks.
 	 * @return the store
 	 */

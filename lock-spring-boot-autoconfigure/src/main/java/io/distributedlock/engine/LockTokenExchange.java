@@ -30,7 +30,8 @@ import org.springframework.util.Assert;
  * ordinary lease to the rest of the engine. All methods block.
  * <p>
  * If the store fails, {@link Retries} repeats a call from its first request. A failed
- * attempt gives its {@link UseKey} back, so that the key cannot expire between two attempts.
+ * attempt gives its {@link UseKey} back, so that the key cannot expire between two
+ * attempts.
  */
 final class LockTokenExchange {
 
@@ -153,7 +154,8 @@ final class LockTokenExchange {
 			throw ex;
 		}
 		// The renewal prolongs the counter key, which shows since when the lock is held
-		return TokenRequests.await(transferred, retries) && this.requests.renew(owner.requests(lease.key(), ttl), 0, retries);
+		return TokenRequests.await(transferred, retries)
+				&& this.requests.renew(owner.requests(lease.key(), ttl), 0, retries);
 	}
 
 	private static LockSpec specOf(HeldLease lease) {
@@ -230,6 +232,10 @@ final class LockTokenExchange {
 					request.owner(), ttl);
 			if (!this.requests.renew(List.of(request), 0, retries)) {
 				throw invalid(key);
+			}
+			if (retries.haveBegun() && UnusedLeases.isSpent(this.clock.nanoTime() - sentAt, ttl.toNanos())) {
+				throw TokenRequests.unavailable(key, "the late replies of the store have used up too much of the 'ttl'",
+						null);
 			}
 			return this.waits.adopt(spec, request, owner.fencingToken(), retries.startedAt(), sentAt);
 		}

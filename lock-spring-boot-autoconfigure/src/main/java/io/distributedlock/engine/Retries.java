@@ -1,9 +1,9 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * Repeats the steps of one call while the store is unavailable and the caller has wait
  * time left, as a {@link Contender} does for an acquisition. A step must be harmless to
  * repeat, even if the store carries out the failed attempt last.
+ * <p>
+ * A caller that blocks also gives up when a watcher needs its thread.
  *
  * @since 0.1.0
  * @hidden
@@ -36,26 +38,31 @@ public final class Retries {
 
 	private final EngineRuntime runtime;
 
-	private final Executor pool;
-
 	private final BooleanSupplier stopping;
+
+	private final BooleanSupplier threadIsNeeded;
 
 	private final long startedAt;
 
-	private long waitTime;
+	private final long waitTime;
 
 	private long pause = FIRST_PAUSE;
 
-	private @Nullable LockStoreUnavailableException failure;
+	private volatile @Nullable LockStoreUnavailableException failure;
 
-	private volatile @Nullable RuntimeException abortedWith;
+	private volatile boolean cancelled;
 
-	Retries(String key, Duration waitTime, Duration responseTimeout, EngineRuntime runtime, Executor pool, BooleanSupplier stopping) {
+	/**
+	 * Create the retries of a call that begins now.
+	 * @param threadIsNeeded asks the watchers about the current thread
+	 */
+	Retries(String key, Duration waitTime, Duration responseTimeout, EngineRuntime runtime, BooleanSupplier stopping,
+			BooleanSupplier threadIsNeeded) {
 		this.key = key;
 		this.responseTimeout = responseTimeout;
 		this.runtime = runtime;
-		this.pool = pool;
 		this.stopping = stopping;
+		this.threadIsNeeded = threadIsNeeded;
 		this.startedAt = runtime.clock().nanoTime();
 		this.waitTime = waitTime.toNanos();
 	}
@@ -78,16 +85,23 @@ public final class Retries {
 	 * @return the timeout of the next request
 	 */
 	public Duration timeout() {
-		long overdue = (this.failure != null) ? Math.max(-timeLeft(), 0) : 0;
+		long overdue = haveBegun() ? Math.max(-timeLeft(), 0) : 0;
 		return this.responseTimeout.minusNanos(Math.min(overdue, this.responseTimeout.toNanos()));
 	}
 
 	/**
-	 * Repeat nothing more. A first attempt keeps its outcome.
-	 * @param reason what the caller gets instead of the next attempt
+	 * Return whether an attempt of this call has failed, and is followed by another.
+	 * @return false during the first attempt
 	 */
-	public void abort(RuntimeException reason) {
-		this.abortedWith = reason;
+	public boolean haveBegun() {
+		return this.failure != null;
+	}
+
+	/**
+	 * Repeat nothing more, because the caller no longer wants the outcome.
+	 */
+	public void cancel() {
+		this.cancelled = true;
 	}
 
 	<T> T repeat(Supplier<T> step) {
@@ -96,53 +110,60 @@ public final class Retries {
 
 	/**
 	 * Take a step on the current thread.
+	 * @param <T> the type of the result
+	 * @param step makes an attempt, which must end within a time limit
 	 * @param intact whether the caller still has what the step relies on
+	 * @return the result of the last attempt
 	 */
-	<T> T repeat(Supplier<T> step, BooleanSupplier intact) {
+	public <T extends @Nullable Object> T repeat(Supplier<T> step, BooleanSupplier intact) {
 		while (true) {
 			try {
 				return step.get();
 			}
 			catch (LockStoreUnavailableException ex) {
-				if (timeLeft() <= 0) {
+				if (timeLeft() <= 0 || this.threadIsNeeded.getAsBoolean()) {
 					throw ex;
 				}
 				LockSupport.parkNanos(pauseAfter(ex));
 			}
-			if (Thread.currentThread().isInterrupted()) {
-				throw new LockInterruptedException(this.key);
+			RuntimeException reason = Thread.currentThread().isInterrupted() ? new LockInterruptedException(this.key)
+					: reasonToGiveUp(intact);
+			if (reason != null) {
+				throw reason;
 			}
-			ensureGoingOn(intact);
 		}
 	}
 
 	/**
 	 * Take a step without blocking.
 	 * @param step begins an attempt, which must end within a time limit
-	 * @param intact whether the caller still has what the step relies on. It is asked
-	 * before and after each repetition, and may block
+	 * @param intact whether the caller still has what the step relies on
 	 * @return the outcome of the last attempt
 	 */
-	public CompletableFuture<Void> repeatAsync(Supplier<? extends CompletionStage<?>> step, BooleanSupplier intact) {
+	public CompletableFuture<Void> repeatAsync(Supplier<CompletionStage<Void>> step, BooleanSupplier intact) {
 		CompletableFuture<Void> outcome = new CompletableFuture<>();
-		follow(step.get(), outcome, () -> {
-			ensureGoingOn(intact);
-			return step.get().thenRunAsync(() -> ensureGoingOn(intact), this.pool);
-		});
+		attempt(step, intact, outcome);
 		return outcome;
 	}
 
-	private void follow(CompletionStage<?> attempt, CompletableFuture<Void> outcome,
-			Supplier<CompletionStage<Void>> next) {
-		attempt.whenComplete((result, thrown) -> {
+	private void attempt(Supplier<CompletionStage<Void>> step, BooleanSupplier intact,
+			CompletableFuture<Void> outcome) {
+		RuntimeException reason = haveBegun() ? reasonToGiveUp(intact) : null;
+		if (reason != null) {
+			outcome.completeExceptionally(reason);
+			return;
+		}
+		Futures.attempt(step).whenComplete((result, thrown) -> {
 			if (thrown == null) {
 				outcome.complete(null);
 			}
+			else if (this.cancelled) {
+				// Reactor would log any other failure of a cancelled subscription
+				outcome.cancel(false);
+			}
 			else if (Futures.unwrapAll(thrown) instanceof LockStoreUnavailableException ex && timeLeft() > 0) {
 				// The engine's own timer would drop the task at a shutdown
-				this.runtime.timeouts()
-					.schedule(() -> this.pool.execute(() -> follow(Futures.attempt(next), outcome, next)),
-							pauseAfter(ex));
+				this.runtime.timeouts().schedule(() -> attempt(step, intact, outcome), pauseAfter(ex));
 			}
 			else {
 				outcome.completeExceptionally(Futures.unwrap(thrown));
@@ -157,16 +178,14 @@ public final class Retries {
 		return Math.min(half + this.runtime.jitter().applyAsLong(half), timeLeft());
 	}
 
-	private void ensureGoingOn(BooleanSupplier intact) {
-		RuntimeException reason = this.stopping.getAsBoolean() ? new LockClosedException(this.key) : this.abortedWith;
-		if (reason == null && !intact.getAsBoolean()) {
-			// End the wait time, so that the failure is final
-			this.waitTime = 0;
-			reason = this.failure;
+	private @Nullable RuntimeException reasonToGiveUp(BooleanSupplier intact) {
+		if (this.cancelled) {
+			return new CancellationException();
 		}
-		if (reason != null) {
-			throw reason;
+		if (this.stopping.getAsBoolean()) {
+			return new LockClosedException(this.key);
 		}
+		return intact.getAsBoolean() ? null : this.failure;
 	}
 
 }

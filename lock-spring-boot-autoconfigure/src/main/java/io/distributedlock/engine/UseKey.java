@@ -91,7 +91,8 @@ final class UseKey {
 				return;
 			}
 			if (this.earlierAttempts.contains(busy.holder())) {
-				throw TokenRequests.unavailable(key, "the store has not yet released an earlier request of this call", null);
+				throw TokenRequests.unavailable(key, "the store has not yet released an earlier request of this call",
+						null);
 			}
 			// The wait is also brief if a quorum names this owner as the holder, which it
 			// does if it has granted an earlier request

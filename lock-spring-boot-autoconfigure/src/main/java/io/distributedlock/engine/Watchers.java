@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.watch.WaitWatcher;
@@ -64,9 +65,17 @@ final class Watchers {
 	}
 
 	boolean mustStepBack(Waiter granted) {
+		return any((watcher) -> watcher.mustStepBack(granted, granted.lease()));
+	}
+
+	boolean needThread(String key) {
+		return any((watcher) -> watcher.needsThread(key));
+	}
+
+	private boolean any(Predicate<WaitWatcher> question) {
 		for (WaitWatcher watcher : this.watchers) {
 			try {
-				if (watcher.mustStepBack(granted, granted.lease())) {
+				if (question.test(watcher)) {
 					return true;
 				}
 			}

@@ -53,6 +53,26 @@ public final class Futures {
 	}
 
 	/**
+	 * Wait for a step that ends within a time limit, and throw its failure. An interrupt
+	 * does not end the wait.
+	 * @param step the step
+	 */
+	public static void join(CompletableFuture<?> step) {
+		try {
+			step.join();
+		}
+		catch (CompletionException ex) {
+			if (ex.getCause() instanceof RuntimeException cause) {
+				// Give the exception the stack trace of the caller, as it was created on
+				// a thread of the store
+				cause.fillInStackTrace();
+				throw cause;
+			}
+			throw ex;
+		}
+	}
+
+	/**
 	 * Begin a step, and turn whatever it throws into the failure of its future. An
 	 * exception that is thrown in the callback of another stage would not reach the
 	 * caller.

@@ -2,16 +2,13 @@ package io.distributedlock.once;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -19,12 +16,8 @@ import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
-import io.distributedlock.LockSpec;
-import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.engine.Retries;
 import io.distributedlock.internal.Futures;
-import io.distributedlock.internal.LockTimer;
 import io.distributedlock.once.OnceFor.Mark;
 import org.jspecify.annotations.Nullable;
 
@@ -40,12 +33,6 @@ import org.springframework.util.function.SingletonSupplier;
  */
 @InternalApi
 public final class Marks {
-
-	/**
-	 * How long the look before the lock may take. It may fail, because the look under the
-	 * lock decides. In an outage, it must not cost a caller much more than its wait time.
-	 */
-	private static final Duration PEEK_TIMEOUT = Duration.ofMillis(250);
 
 	private static final Optional<Duration> FOR_UNKNOWN_TIME = Optional.of(Duration.ZERO);
 
@@ -90,80 +77,33 @@ public final class Marks {
 	}
 
 	/**
-	 * Return the retries of a call that begins now, for the shortest of its wait times.
-	 * @return the retries, or null if the call has to {@link #probe}
+	 * Return the looks of a call that begins now.
 	 */
-	@Nullable Retries retries(List<Mark> marks) {
-		if (!(this.operations.get() instanceof LockTemplate template)) {
-			return null;
-		}
-		Comparator<LockSpec> byWaitTime = Comparator
-			.comparing((lock) -> Objects.requireNonNullElse(lock.waitTime(), template.defaultWaitTime()));
-		return template.retries(marks.stream().map(Mark::lock).min(byWaitTime).orElseThrow());
-	}
-
-	/**
-	 * Look for marks without holding their locks.
-	 * @param start when the call began, by {@link System#nanoTime()}
-	 * @return a stage that fails only with a {@link DuplicateCallException}
-	 */
-	CompletableFuture<Void> peek(List<Mark> marks, long start) {
-		if (!(this.operations.get() instanceof LockTemplate template) || !template.isRunning()) {
-			return CompletableFuture.completedFuture(null);
-		}
-		return LockTimer.SHARED.limit(look(marks, start, (mark) -> read(template, mark)), PEEK_TIMEOUT.toNanos())
-			.exceptionally((failure) -> {
-				if (Futures.unwrapAll(failure) instanceof DuplicateCallException duplicate) {
-					throw duplicate;
-				}
-				return null;
-			});
-	}
-
-	/**
-	 * Look for marks under their locks. This can fail although the locks were just
-	 * granted: in a Cluster, a mark may be on another server.
-	 * @param leases the leases of the caller, by their keys
-	 * @param start when the call began, by {@link System#nanoTime()}
-	 * @return a stage that fails with a {@link DuplicateCallException}, or with the
-	 * failure of the store
-	 */
-	CompletableFuture<Void> check(List<Mark> marks, Map<String, LockLease> leases, long start,
-			@Nullable Retries retries) {
+	Looks looks(List<Mark> marks) {
 		LockOperations locks = this.operations.get();
-		Supplier<CompletableFuture<Void>> attempt = () -> look(marks, start, (mark) -> {
-			Long token = this.expected.get(mark.spec().key());
-			if (token != null && token == fencingToken(mark, leases)) {
-				return CompletableFuture.completedFuture(FOR_UNKNOWN_TIME);
-			}
-			return (retries != null && locks instanceof LockTemplate template) ? readInTime(template, mark, retries)
-					: probe(locks, mark);
-		});
-		if (retries == null) {
-			return attempt.get();
+		long start = System.nanoTime();
+		if (locks instanceof LockTemplate template) {
+			return new StoreLooks(this, template, marks, start);
 		}
-		// Leave the method half of the time that its leases have now. A lease that is
-		// renewed never falls that low
-		Duration half = validity(leases).dividedBy(2);
-		return retries.repeatAsync(attempt, () -> validity(leases).compareTo(half) > 0);
-	}
-
-	private static Duration validity(Map<String, LockLease> leases) {
-		return leases.values().stream().map(LockLease::remainingValidity).min(Duration::compareTo).orElseThrow();
+		return (leases) -> find(marks, leases, start, (mark) -> probe(locks, mark));
 	}
 
 	/**
 	 * Read all marks, so that the exception can tell whether some keys are new.
-	 * @param reading returns how long a mark lasts, or empty if there is none
+	 * @param leases the leases that the caller has so far, by their keys
+	 * @param start when the call began, by {@link System#nanoTime()}
+	 * @param reading returns how long a mark lasts in the store, or empty if there is
+	 * none
+	 * @return a stage that fails with a {@link DuplicateCallException}, or with the
+	 * failure of the store
 	 */
-	private CompletableFuture<Void> look(List<Mark> marks, long start,
+	CompletableFuture<Void> find(List<Mark> marks, Map<String, LockLease> leases, long start,
 			Function<Mark, CompletionStage<Optional<Duration>>> reading) {
 		Findings findings = new Findings();
 		return Batches.forAll(marks, (mark) -> {
-			// A pending mark of this instance counts, although the store may still lack
-			// it
-			CompletionStage<Optional<Duration>> left = this.writer.isPending(mark)
-					? CompletableFuture.completedFuture(Optional.of(mark.time())) : reading.apply(mark);
+			Optional<Duration> known = knownHere(mark, leases);
+			CompletionStage<Optional<Duration>> left = known.isPresent() ? CompletableFuture.completedFuture(known)
+					: reading.apply(mark);
 			return left.thenAccept((time) -> findings.add(mark, time.orElse(null)));
 		}).handle((all, failure) -> {
 			findings.refuseDuplicate(start);
@@ -174,18 +114,15 @@ public final class Marks {
 		});
 	}
 
-	private CompletionStage<Optional<Duration>> readInTime(LockTemplate template, Mark mark, Retries retries) {
-		return LockTimer.SHARED
-			.limit(read(template, mark), retries.timeout().toNanos())
-			.exceptionallyCompose((failure) -> CompletableFuture.failedFuture((Futures
-				.unwrapAll(failure) instanceof TimeoutException) ? new LockStoreUnavailableException(
-						"It is unknown whether %s has already run for lock '%s': the store gave no reply in time. Check the store."
-							.formatted(mark.method(), mark.lock().key()),
-						failure) : failure));
-	}
-
-	private static CompletableFuture<Optional<Duration>> read(LockTemplate template, Mark mark) {
-		return template.store().timeLeft(mark.spec().key()).toCompletableFuture();
+	/**
+	 * Return how long a mark of this instance lasts that the store may still lack.
+	 */
+	private Optional<Duration> knownHere(Mark mark, Map<String, LockLease> leases) {
+		if (this.writer.isPending(mark)) {
+			return Optional.of(mark.time());
+		}
+		Long token = leases.isEmpty() ? null : this.expected.get(mark.spec().key());
+		return (token != null && token == fencingToken(mark, leases)) ? FOR_UNKNOWN_TIME : Optional.empty();
 	}
 
 	/**

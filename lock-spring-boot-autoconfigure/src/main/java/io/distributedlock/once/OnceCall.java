@@ -3,15 +3,12 @@ package io.distributedlock.once;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.CallSteps;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
-import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockLease;
-import io.distributedlock.engine.Retries;
 import io.distributedlock.once.OnceFor.Mark;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -32,13 +29,11 @@ import org.jspecify.annotations.Nullable;
 @InternalApi
 public final class OnceCall implements CallSteps {
 
-	private final long start = System.nanoTime();
-
 	private final Marks store;
 
 	private final List<Mark> marks;
 
-	private final @Nullable Retries retries;
+	private final Looks looks;
 
 	private final Map<String, LockLease> leases = new HashMap<>();
 
@@ -63,7 +58,7 @@ public final class OnceCall implements CallSteps {
 	public OnceCall(Marks store, List<Mark> marks) {
 		this.store = store;
 		this.marks = marks;
-		this.retries = store.retries(marks);
+		this.looks = store.looks(marks);
 	}
 
 	/**
@@ -73,7 +68,7 @@ public final class OnceCall implements CallSteps {
 	 */
 	@Override
 	public CompletableFuture<Void> prepare() {
-		return this.store.peek(this.marks, this.start);
+		return this.looks.beforeLock();
 	}
 
 	/**
@@ -85,20 +80,17 @@ public final class OnceCall implements CallSteps {
 	@Override
 	public CompletableFuture<Void> claim(List<LockLease> leases) {
 		leases.forEach((lease) -> this.leases.put(lease.key(), lease));
-		return this.store.check(this.marks, this.leases, this.start, this.retries);
+		return this.looks.underLock(this.leases);
 	}
 
 	/**
-	 * Record that the thread was interrupted while it waited for the {@link #claim}.
+	 * Take the step {@link #claim} on the thread of a blocking caller, whose retries the
+	 * thread guard or an interrupt may end.
+	 * @param leases the leases of the call
 	 */
-	public void interrupted() {
-		abortRetries(new LockInterruptedException(this.marks.get(0).lock().key()));
-	}
-
-	private void abortRetries(RuntimeException reason) {
-		if (this.retries != null) {
-			this.retries.abort(reason);
-		}
+	public void claimOnThread(List<LockLease> leases) {
+		leases.forEach((lease) -> this.leases.put(lease.key(), lease));
+		this.looks.underLockOnThread(this.leases);
 	}
 
 	/**
@@ -192,7 +184,7 @@ public final class OnceCall implements CallSteps {
 	 */
 	@Override
 	public CompletableFuture<Void> cancelled() {
-		abortRetries(new CancellationException());
+		this.looks.cancel();
 		boolean done;
 		synchronized (this) {
 			done = this.committed;

@@ -12,13 +12,13 @@
  * {@link io.distributedlock.once.OnceCall} for each call, and leads it through these
  * steps:
  * <ol>
- * <li><b>Prepare.</b> {@link io.distributedlock.once.Marks} looks for the marks before
- * the locks are requested, so that a duplicate neither waits for a lock nor holds one. If
- * this look fails, the call goes on.
- * <li><b>Claim.</b> {@code Marks} looks again under the locks, and this look decides. One
- * script cannot both look and acquire, because a mark and its lock are in different slots
- * of a Cluster. While the store is unavailable, the look is repeated for the rest of the
- * wait time.
+ * <li><b>Prepare.</b> The first of its {@code Looks} for the marks comes before the locks
+ * are requested, so that a duplicate neither waits for a lock nor holds one. If this look
+ * fails, the call goes on.
+ * <li><b>Claim.</b> The second look is under the locks, and decides. One script cannot
+ * both look and acquire, because a mark and its lock are in different slots of a Cluster.
+ * While the store is unavailable, the look is repeated for the rest of the wait time. The
+ * store must then confirm the leases, too.
  * <li><b>Run.</b> The call has succeeded when the method has returned and its
  * transaction, or that of its caller, has committed. A
  * {@link io.distributedlock.once.CommitWatch} reports how these transactions end.

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 import io.distributedlock.internal.PrintableLog;
@@ -86,6 +87,27 @@ final class LoadShedder {
 	 */
 	void leave(Caller caller, @Nullable Obstacle obstacle) {
 		this.load.remove(caller, obstacle, this.clock.getAsLong());
+	}
+
+	/**
+	 * Refuse a caller that would repeat a failed request, if a web request waits for a
+	 * thread. The load need not be high: such callers are not part of it, and would
+	 * otherwise take the threads that the refusal of waiters frees.
+	 * @param permitted whether the caller may be refused, which is slow to find out
+	 * @return whether it is refused
+	 */
+	boolean refuseRetry(String key, BooleanSupplier permitted) {
+		if (this.threads.queued() == 0 || !permitted.getAsBoolean()) {
+			return false;
+		}
+		this.counter.run();
+		this.warnings.warn(logger,
+				("A call for lock '%s' has stopped retrying, because the store is unavailable and requests wait for a "
+						+ "thread of the web server. Check the store. With 'distributed-lock.web.thread-guard=false', "
+						+ "calls retry for their whole wait time, but other requests hang, too.")
+					.formatted(key),
+				"retry");
+		return true;
 	}
 
 	private void review() {

@@ -84,6 +84,13 @@ public final class ThreadGuard implements AopInfrastructureBean {
 				return NEVER;
 			}
 
+			@Override
+			public boolean needsThread(String key) {
+				LoadShedder current = ThreadGuard.this.shedder;
+				return current != null && current.appliesTo(Thread.currentThread())
+						&& current.refuseRetry(key, () -> !completesTransaction());
+			}
+
 		};
 	}
 
@@ -102,6 +109,16 @@ public final class ThreadGuard implements AopInfrastructureBean {
 		LockedSection section = LockedSection.current();
 		boolean handled = this.failureHandler && section != null && section.invocation() != null;
 		return !waiting.spec().isOptional() && !handled;
+	}
+
+	/**
+	 * A caller is never refused while a transaction completes, because Spring only logs
+	 * the exception of a listener then. The stack shows that state, whereas Spring's
+	 * flags do not if the listener has begun another transaction.
+	 */
+	private static boolean completesTransaction() {
+		return StackWalker.getInstance()
+			.walk((frames) -> frames.anyMatch((frame) -> frame.getClassName().equals(SYNCHRONIZATIONS)));
 	}
 
 	/**
@@ -129,15 +146,9 @@ public final class ThreadGuard implements AopInfrastructureBean {
 			return this.waiting.remaining(startedAt());
 		}
 
-		/**
-		 * A caller is never refused while a transaction completes, because Spring only
-		 * logs the exception of a listener then. The stack shows that state, whereas
-		 * Spring's flags do not if the listener has begun another transaction.
-		 */
 		@Override
 		public Set<Obstacle> permittedRefusals() {
-			if (StackWalker.getInstance()
-				.walk((frames) -> frames.anyMatch((frame) -> frame.getClassName().equals(SYNCHRONIZATIONS)))) {
+			if (completesTransaction()) {
 				return Set.of();
 			}
 			return this.throwsIfBusy ? Set.of(Obstacle.values()) : Set.of(Obstacle.OUTAGE);

@@ -72,6 +72,16 @@ public interface WaitWatcher {
 	}
 
 	/**
+	 * Decide whether a caller may block its thread to repeat a request that the store has
+	 * failed. Called on that thread, before each pause. Such a caller is in no queue.
+	 * @param key the key of its lock
+	 * @return true if it must give up, because other work needs its thread
+	 */
+	default boolean needsThread(String key) {
+		return false;
+	}
+
+	/**
 	 * Called on the timer if callers have begun to wait since the last sweep. One call
 	 * stands for any number of them.
 	 */

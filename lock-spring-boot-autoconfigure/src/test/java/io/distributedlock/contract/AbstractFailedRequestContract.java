@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -19,6 +20,7 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
 import io.distributedlock.LockMode;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.LockToken;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.contract.FailingRequests.Fault;
@@ -30,6 +32,10 @@ import io.distributedlock.engine.TransactionHooks;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.store.LockState;
 import io.distributedlock.store.LockStore;
+import io.distributedlock.watch.LockView;
+import io.distributedlock.watch.Obstacle;
+import io.distributedlock.watch.WaitWatcher;
+import io.distributedlock.watch.Waiting;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -44,7 +50,9 @@ import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.Mockito.mock;
@@ -52,7 +60,8 @@ import static org.mockito.Mockito.mock;
 /**
  * One failed request ends no call that has a wait time. Each kind of call is repeated
  * with its first request failing, then its second, until it has no more. So a new step of
- * a call is tested without a change here.
+ * a call is tested without a change here. In the same way, an outage begins at each
+ * request in turn, and must not keep a thread from the thread guard.
  */
 @Timeout(120)
 public abstract class AbstractFailedRequestContract extends AbstractContract {
@@ -67,6 +76,11 @@ public abstract class AbstractFailedRequestContract extends AbstractContract {
 
 	private static final Duration TOLERANCE = Duration.ofSeconds(12);
 
+	/**
+	 * The beginning of the key with which the engine finds out that an outage is over.
+	 */
+	private static final String PROBE = "distributed-lock-probe";
+
 	private final AtomicInteger ids = new AtomicInteger();
 
 	private final AtomicInteger runs = new AtomicInteger();
@@ -74,6 +88,8 @@ public abstract class AbstractFailedRequestContract extends AbstractContract {
 	private final Set<String> keysOfEarlierCalls = ConcurrentHashMap.newKeySet();
 
 	private final ThreadLocal<@Nullable List<Runnable>> afterCommit = new ThreadLocal<>();
+
+	private final NeedyGuard guard = new NeedyGuard();
 
 	private LockStore store;
 
@@ -95,6 +111,7 @@ public abstract class AbstractFailedRequestContract extends AbstractContract {
 			.given(hooks)
 			.postponeRelease(any());
 		this.locks.setTransactionHooks(hooks);
+		this.locks.addWatcher(this.guard::watch);
 		this.locks.start();
 		LockAdvisor advisor = new LockAdvisor(() -> this.locks);
 		advisor.setBeanFactory(new DefaultListableBeanFactory());
@@ -118,6 +135,57 @@ public abstract class AbstractFailedRequestContract extends AbstractContract {
 			}
 			assertThat(number).as("calls").isGreaterThan(1);
 		}
+	}
+
+	@ParameterizedTest
+	@MethodSource("blockingKinds")
+	void callGivesItsThreadToTheGuardWheneverAnOutageBegins(Kind kind) {
+		this.guard.needsThreads = true;
+		this.guard.refusals.set(0);
+		try {
+			int number = 1;
+			while (callInOutage(kind, number)) {
+				number++;
+			}
+			assertThat(this.guard.refusals).hasPositiveValue();
+		}
+		finally {
+			this.guard.needsThreads = false;
+			this.requests.follow((request) -> Fault.NONE);
+		}
+	}
+
+	/**
+	 * Make a call in which all requests fail from the one with the given number on.
+	 * @return whether the call has that many requests
+	 */
+	private boolean callInOutage(Kind kind, int number) {
+		Set<String> keys = ConcurrentHashMap.newKeySet();
+		AtomicInteger untilOutage = new AtomicInteger(Integer.MAX_VALUE);
+		this.requests.follow((request) -> {
+			if (request.keys().stream().anyMatch((key) -> key.startsWith(PROBE))) {
+				return Fault.REQUEST_LOST;
+			}
+			if (!Collections.disjoint(this.keysOfEarlierCalls, request.keys())) {
+				return Fault.NONE;
+			}
+			keys.addAll(request.keys());
+			return (untilOutage.decrementAndGet() <= 0) ? Fault.REQUEST_LOST : Fault.NONE;
+		});
+		// The guard refuses waiters only in an outage that the engine has noticed
+		assertThatExceptionOfType(LockStoreUnavailableException.class)
+			.isThrownBy(() -> this.locks.acquire(LockSpec.of(PROBE).withWaitTime(Duration.ZERO)));
+		Runnable call = kind.prepare().apply(LockSpec.of("failing", this.ids.incrementAndGet()));
+		int refusals = this.guard.refusals.get();
+		untilOutage.set(number);
+		Throwable failure = catchThrowable(call::run);
+		if (failure != null) {
+			assertThat(failure).as("%s from request %d", kind, number)
+				.isInstanceOf(LockStoreUnavailableException.class);
+			assertThat(this.guard.refusals).as("refusals after %s", failure).hasValue(refusals + 1);
+		}
+		this.keysOfEarlierCalls.addAll(keys);
+		return untilOutage.get() <= 0;
 	}
 
 	/**
@@ -167,6 +235,10 @@ public abstract class AbstractFailedRequestContract extends AbstractContract {
 			.of(plainCalls(), onceCalls(), tokenCalls("", 1, UnaryOperator.identity()),
 					tokenCalls(" with a former key", 2, AbstractFailedRequestContract::withStoredKey))
 			.flatMap(Function.identity());
+	}
+
+	Stream<Kind> blockingKinds() {
+		return kinds().filter((kind) -> !kind.name().endsWith("Async") && !kind.name().endsWith("Mono"));
 	}
 
 	private Stream<Kind> plainCalls() {
@@ -289,6 +361,41 @@ public abstract class AbstractFailedRequestContract extends AbstractContract {
 		@Override
 		public String toString() {
 			return this.name;
+		}
+
+	}
+
+	/**
+	 * A thread guard that wants the thread of every caller in an outage.
+	 */
+	private static final class NeedyGuard {
+
+		private final AtomicInteger refusals = new AtomicInteger();
+
+		private volatile boolean needsThreads;
+
+		private WaitWatcher watch(LockView view) {
+			return new WaitWatcher() {
+
+				@Override
+				public long look(Waiting waiting) {
+					refuseIf(() -> view.refuse(waiting, "a test needs the thread", Set.of(Obstacle.OUTAGE),
+							false) != null);
+					return 0;
+				}
+
+				@Override
+				public boolean needsThread(String key) {
+					return refuseIf(() -> true);
+				}
+
+			};
+		}
+
+		private boolean refuseIf(BooleanSupplier refusal) {
+			boolean refused = this.needsThreads && refusal.getAsBoolean();
+			this.refusals.addAndGet(refused ? 1 : 0);
+			return refused;
 		}
 
 	}

@@ -1,19 +1,24 @@
 package io.distributedlock.engine;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InvalidLockTokenException;
+import io.distributedlock.KeySpellings;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockLease;
@@ -30,8 +35,10 @@ import io.distributedlock.contract.FailingRequests.Fault;
 import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.memory.TimedMemoryLocks;
+import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
 import io.distributedlock.testsupport.OwnLog;
+import io.distributedlock.watch.WaitWatcher;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
@@ -40,6 +47,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.mockito.AdditionalAnswers;
@@ -317,13 +325,155 @@ class RetriesTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(ints = { 1, 2 })
-	void methodDoesNotRunIfTheRetriesHaveUsedHalfOfItsLease(int slowLook) {
-		plan("timeLeft", (number) -> after(Duration.ofSeconds((number == slowLook) ? 6 : 0),
-				(number == 1) ? Fault.REQUEST_LOST : Fault.NONE));
-		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(this.orders::payBriefly);
-		assertThat(this.failures).hasValue(slowLook);
+	@EnumSource
+	void methodRunsIfTheRetriesHaveLeftItNineTenthsOfItsTime(Limit limit) {
+		plan("timeLeft", (number) -> (number == 1) ? after(Duration.ofMillis(900), Fault.REQUEST_LOST) : Fault.NONE);
+		limit.call.accept(this.orders);
+		assertThat(this.runs).hasValue(1);
+	}
+
+	@ParameterizedTest
+	@EnumSource
+	void lookIsNotRepeatedAfterATenthOfTheTimeOfTheMethod(Limit limit) {
+		plan("timeLeft", (number) -> (number == 1) ? after(Duration.ofMillis(1100), Fault.REQUEST_LOST) : Fault.NONE);
+		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> limit.call.accept(this.orders));
+		assertThat(this.failures).hasValue(1);
 		assertNothingIsLeftOf(Call.ONCE);
+	}
+
+	@ParameterizedTest
+	@EnumSource
+	void methodDoesNotRunIfTheLastRetryEndsAfterATenthOfItsTime(Limit limit) {
+		plan("timeLeft", (number) -> (number == 1) ? Fault.REQUEST_LOST : after(Duration.ofMillis(1100), Fault.NONE));
+		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> limit.call.accept(this.orders))
+			.withMessageContaining("'order::7'");
+		assertThat(this.failures).hasValue(2);
+		assertNothingIsLeftOf(Call.ONCE);
+	}
+
+	@Test
+	void timeThatAnOuterCallHasUsedDoesNotEndTheRetries() {
+		this.locks.execute(SPEC.withMaxHold(Duration.ofSeconds(10)), (outer) -> {
+			this.clock.step(Duration.ofSeconds(5));
+			plan("timeLeft", (number) -> (number == 1) ? Fault.REQUEST_LOST : Fault.NONE);
+			this.orders.pay();
+			return true;
+		});
+		assertThat(this.runs).hasValue(1);
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "MAX_HOLD, order::7", "MONO, order::7", "SECOND_ANNOTATION, order::7", "SECOND_ANNOTATION, stock::1" })
+	void methodDoesNotRunIfTheStoreHasLostALockWithTheFailedLook(Limit limit, String lostKey) {
+		plan("timeLeft", (number) -> (number == 1) ? afterLossOf(lostKey) : Fault.NONE);
+		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> limit.call.accept(this.orders))
+			.withMessageContaining(lostKey);
+		assertNothingIsLeftOf(Call.ONCE);
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "current", "former" })
+	void eachPartOfALockWithASeparateFormerKeyIsConfirmed(String lostKey) {
+		List<LockLease> parts = new ArrayList<>();
+		this.locks.execute(LockSpec.of("former"),
+				(outer) -> this.locks.execute(KeySpellings.add(LockSpec.of("current"), List.of("former")), (lease) -> {
+					KeySpellings.partsOf(lease).forEach(parts::add);
+					UnusedLeases unused = this.locks.unusedLeases(SPEC, List.of(lease));
+					assertThat(unused.confirm("current")).succeedsWithin(HOUR);
+					afterLossOf(lostKey);
+					return assertThat(unused.confirm("current")).failsWithin(HOUR);
+				}));
+		assertThat(parts).hasSize(2);
+	}
+
+	@ParameterizedTest
+	@EnumSource(names = { "ONCE", "ONCE_MONO" })
+	void confirmationThatFailsIsRetriedWithTheLook(Call call) {
+		List<String> sent = new CopyOnWriteArrayList<>();
+		this.locks.start();
+		this.requests.follow((request) -> {
+			sent.add(request.method());
+			boolean firstRenewal = sent.indexOf("renew") == sent.size() - 1;
+			return (sent.size() == 3 || firstRenewal) ? Fault.REQUEST_LOST : Fault.NONE;
+		});
+		prepare(call, SPEC).run();
+		assertThat(sent).startsWith("timeLeft", "acquire", "timeLeft", "timeLeft", "renew", "timeLeft", "renew");
+		assertThat(this.runs).hasValue(1);
+	}
+
+	@Test
+	void methodBeginsWithAWholeTtlAfterAnOutageThatHasFailedItsRenewals() {
+		AtomicInteger looks = new AtomicInteger();
+		this.locks.start();
+		this.requests.follow((request) -> switch (request.method()) {
+			case "timeLeft" ->
+				(looks.incrementAndGet() == 2) ? after(Duration.ofSeconds(29), Fault.REQUEST_LOST) : Fault.NONE;
+			case "renew" -> (looks.get() == 2) ? Fault.REQUEST_LOST : Fault.NONE;
+			default -> Fault.NONE;
+		});
+		assertThat(this.orders.timeLeft()).isGreaterThan(Duration.ofSeconds(29));
+	}
+
+	@Test
+	void useBeginsWithNearlyAllOfItsTimeAfterASlowRetry() {
+		LockSpec spec = SPEC.withMaxHold(Duration.ofSeconds(10));
+		LockToken token = token(SPEC);
+		plan("renew", (number) -> (number == 1) ? Fault.REQUEST_LOST
+				: after(Duration.ofSeconds((number == 2) ? 2 : 0), Fault.NONE));
+		assertThat(this.locks.execute(spec, token, LockLease::remainingValidity)).isGreaterThan(Duration.ofSeconds(9));
+	}
+
+	@Test
+	void useDoesNotBeginIfTheStoreHasLostTheTokenWithTheFailedRequest() {
+		Runnable use = prepare(Call.USE, SPEC);
+		plan("renew", (number) -> (number == 1) ? afterLossOf(SPEC.key()) : Fault.NONE);
+		assertThatExceptionOfType(InvalidLockTokenException.class).isThrownBy(use::run);
+		assertThat(this.runs).hasValue(0);
+	}
+
+	@ParameterizedTest
+	@EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "ONCE_MONO")
+	void callEndsWhenItsThreadIsNeededAndNotBefore(Call call) {
+		Runnable action = prepare(call, SPEC);
+		needThreadsIf(() -> this.failures.get() >= 3);
+		plan(call.request, (number) -> Fault.REQUEST_LOST);
+		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(action::run);
+		assertThat(this.failures).hasValue(3);
+		assertNothingIsLeftOf(call);
+	}
+
+	@Test
+	void subscriptionRetriesAlthoughThreadsAreNeeded() {
+		needThreadsIf(() -> true);
+		plan("timeLeft", (number) -> (number < 3) ? Fault.REQUEST_LOST : Fault.NONE);
+		assertThat(this.orders.charge().block()).isOne();
+	}
+
+	@Test
+	void pausesGrowSoThatOneSecondHasFewAttempts() {
+		try (SimulatedLocks simulated = new SimulatedLocks()) {
+			AtomicInteger attempts = new AtomicInteger();
+			simulated.template.retries(SPEC.withWaitTime(HOUR)).repeatAsync(() -> {
+				assertThat(attempts.incrementAndGet()).isLessThan(100);
+				throw new LockStoreUnavailableException("down", null);
+			}, () -> true);
+			simulated.pass(1);
+			assertThat(attempts).hasValueBetween(6, 9);
+		}
+	}
+
+	/**
+	 * A thread pauses in real time. A slow machine only lowers the number of attempts.
+	 */
+	@Test
+	void threadPausesBetweenItsAttempts() {
+		Retries retries = new Retries(SPEC.key(), Duration.ofMillis(100), RESPONSE_TIMEOUT,
+				new EngineRuntime(new LockClock()), () -> false, () -> false);
+		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> retries.repeat(() -> {
+			this.failures.incrementAndGet();
+			throw new LockStoreUnavailableException("down", null);
+		}));
+		assertThat(this.failures).hasValueLessThan(10);
 	}
 
 	@Test
@@ -385,6 +535,26 @@ class RetriesTests {
 		return fault;
 	}
 
+	/**
+	 * Let the store lose a lock without a message, as in a restart.
+	 */
+	private Fault afterLossOf(String key) {
+		String holder = this.memory.inspect(key).toCompletableFuture().join().holder();
+		this.memory.release(new LeaseRequest(key, holder, Duration.ZERO));
+		return Fault.REQUEST_LOST;
+	}
+
+	private void needThreadsIf(BooleanSupplier condition) {
+		this.locks.addWatcher((view) -> new WaitWatcher() {
+
+			@Override
+			public boolean needsThread(String key) {
+				return condition.getAsBoolean();
+			}
+
+		});
+	}
+
 	private LockToken token(LockSpec spec) {
 		return this.locks.execute(spec, (lease) -> lease.toLockToken(HOUR));
 	}
@@ -431,6 +601,22 @@ class RetriesTests {
 
 	}
 
+	/**
+	 * The ways in which a method can be limited to ten seconds.
+	 */
+	enum Limit {
+
+		MAX_HOLD(Orders::payBriefly), RENEWED(Orders::payRenewed), NOT_RENEWED(Orders::payWithoutRenewal),
+		SECOND_ANNOTATION(Orders::payFromStock), MONO((orders) -> orders.chargeBriefly().block());
+
+		private final Consumer<Orders> call;
+
+		Limit(Consumer<Orders> call) {
+			this.call = call;
+		}
+
+	}
+
 	static class Orders {
 
 		private final AtomicInteger runs;
@@ -452,6 +638,32 @@ class RetriesTests {
 		@DistributedLock(name = "order", key = "7", onceFor = "1h", maxHold = "10s")
 		void payBriefly() {
 			this.runs.incrementAndGet();
+		}
+
+		@DistributedLock(name = "order", key = "7", onceFor = "1h", ttl = "6s", maxHold = "10s")
+		void payRenewed() {
+			this.runs.incrementAndGet();
+		}
+
+		@DistributedLock(name = "order", key = "7", onceFor = "1h", ttl = "10s", renew = "false")
+		void payWithoutRenewal() {
+			this.runs.incrementAndGet();
+		}
+
+		@DistributedLock(name = "order", key = "7", onceFor = "1h")
+		@DistributedLock(name = "stock", key = "1", maxHold = "10s")
+		void payFromStock() {
+			this.runs.incrementAndGet();
+		}
+
+		@DistributedLock(name = "order", key = "7", onceFor = "1h", ttl = "30s")
+		Duration timeLeft() {
+			return LockLease.current().orElseThrow().remainingValidity();
+		}
+
+		@DistributedLock(name = "order", key = "7", onceFor = "1h", maxHold = "10s")
+		Mono<Integer> chargeBriefly() {
+			return Mono.fromSupplier(this.runs::incrementAndGet);
 		}
 
 		@DistributedLock(name = "order", key = "7", onceFor = "1h", ttl = "10m")

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.condition.EnabledForJreRange;
 import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 import org.springframework.boot.test.system.CapturedOutput;
@@ -124,6 +125,48 @@ class ThreadGuardIntegrationTests {
 			assertThat(shop.refused()).isZero();
 			assertThat(shop.get(FLOOD, (i) -> "/store-or-skip")).extracting(CompletableFuture::join).containsOnly(503);
 			assertThat(shop.refused()).isPositive();
+		}
+	}
+
+	/**
+	 * The wait time outlasts the test, so only the guard can free a thread.
+	 */
+	@Test
+	void retriesEndForQueuedRequestsAndOtherwiseOutlastTheOutage(CapturedOutput output) throws Exception {
+		try (WebShop shop = new WebShop("--distributed-lock.wait-time=10m",
+				"--spring.autoconfigure.exclude=org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration")) {
+			assertThat(shop.get("/edit").join()).isEqualTo(200);
+			List<CompletableFuture<Integer>> flood;
+			CompletableFuture<Void> background;
+			try (Simulation outage = shop.locks().outage()) {
+				background = CompletableFuture.runAsync(shop.editor()::extend, (task) -> new Thread(task).start());
+				flood = shop.get(2 * WebShop.THREADS, (i) -> "/extend");
+				Patience.await()
+					.until(() -> flood.stream().filter(CompletableFuture::isDone).count() >= WebShop.THREADS);
+			}
+			background.get();
+			assertThat(flood).extracting(CompletableFuture::join)
+				.containsOnly(200, 503)
+				.filteredOn((status) -> status == 503)
+				.hasSize((int) shop.refused());
+			assertThat(output).containsOnlyOnce("A call for lock 'document' has stopped retrying");
+		}
+	}
+
+	@ParameterizedTest
+	@CsvSource({ "/extend, false", "/extend-after-commit, true" })
+	@Tag("full")
+	void retriesGoOnWithoutTheGuardAndWhileATransactionCompletes(String path, boolean guard) {
+		try (WebShop shop = new WebShop("--distributed-lock.wait-time=50s",
+				"--spring.datasource.hikari.maximum-pool-size=20", "--distributed-lock.web.thread-guard=" + guard)) {
+			assertThat(shop.get("/edit").join()).isEqualTo(200);
+			List<CompletableFuture<Integer>> flood;
+			try (Simulation outage = shop.locks().outage()) {
+				flood = shop.get(2 * WebShop.THREADS, (i) -> path);
+				soon().during(Duration.ofSeconds(1)).until(() -> shop.pool().queued().getAsInt() >= WebShop.THREADS);
+			}
+			assertThat(flood).extracting(CompletableFuture::join).containsOnly(200);
+			assertThat(shop.refused()).isZero();
 		}
 	}
 

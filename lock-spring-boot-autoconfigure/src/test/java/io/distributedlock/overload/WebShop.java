@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
@@ -19,6 +20,7 @@ import io.distributedlock.LockFailureHandler;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockToken;
 import io.distributedlock.OnContention;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.test.AutoConfigureTestLocks;
@@ -80,6 +82,10 @@ final class WebShop implements AutoCloseable {
 
 	@Nullable ServerPool pool() {
 		return ServerPool.of(this.context);
+	}
+
+	Editor editor() {
+		return this.context.getBean(Editor.class);
 	}
 
 	Stock stock() {
@@ -255,6 +261,54 @@ final class WebShop implements AutoCloseable {
 
 	}
 
+	/**
+	 * Extends a lock token, which a call retries in an outage.
+	 */
+	@RestController
+	static class Editor {
+
+		private static final LockSpec DOCUMENT = LockSpec.of("document");
+
+		private static final Duration TIME = Duration.ofMinutes(5);
+
+		private final LockOperations locks;
+
+		private final ApplicationEventPublisher events;
+
+		private volatile LockToken token;
+
+		Editor(LockOperations locks, ApplicationEventPublisher events) {
+			this.locks = locks;
+			this.events = events;
+		}
+
+		@GetMapping("/edit")
+		void edit() {
+			this.token = this.locks.execute(DOCUMENT, (lease) -> lease.toLockToken(TIME));
+		}
+
+		@GetMapping("/extend")
+		void extend() {
+			this.locks.extend(DOCUMENT, this.token, TIME);
+		}
+
+		@GetMapping("/extend-after-commit")
+		@Transactional
+		void save() {
+			this.events.publishEvent(new Saved());
+		}
+
+		@TransactionalEventListener
+		void on(Saved event) {
+			extend();
+		}
+
+	}
+
+	record Saved() {
+
+	}
+
 	record Ordered() {
 
 	}
@@ -265,7 +319,7 @@ final class WebShop implements AutoCloseable {
 
 	@EnableAutoConfiguration
 	@AutoConfigureTestLocks
-	@Import({ Coupons.class, Stock.class, StockRequests.class, Orders.class })
+	@Import({ Coupons.class, Stock.class, StockRequests.class, Orders.class, Editor.class })
 	static class Application {
 
 		@Bean

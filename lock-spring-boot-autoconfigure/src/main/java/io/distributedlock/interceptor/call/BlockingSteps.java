@@ -2,9 +2,7 @@ package io.distributedlock.interceptor.call;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 
 import io.distributedlock.CallSteps;
@@ -48,19 +46,18 @@ final class BlockingSteps extends LockInterceptor.Steps {
 	@Override
 	List<LockLease> begin(LockedSection section, List<LockSpec> specs) {
 		LockThreads.refuseToBlock(specs.get(0).key(), "Let the locked method return a Mono or Flux.");
-		await(this.call.prepare());
+		Futures.join(this.call.prepare());
 		List<LockLease> leases = super.begin(section, specs);
 		if (leases.isEmpty()) {
 			return leases;
 		}
 		try {
-			CompletableFuture<?> claim = this.call.claim(leases);
 			if (this.call instanceof OnceCall once) {
-				awaitClaim(claim, once);
+				once.claimOnThread(leases);
 				this.endOfWatch = once.beginOnThread(this.invocation);
 			}
 			else {
-				await(claim);
+				Futures.join(this.call.claim(leases));
 			}
 			return leases;
 		}
@@ -77,39 +74,6 @@ final class BlockingSteps extends LockInterceptor.Steps {
 		}
 	}
 
-	/**
-	 * Wait for the claim of a call. An interrupt ends its retries, but not the request
-	 * that is under way.
-	 */
-	private static void awaitClaim(CompletableFuture<?> claim, OnceCall once) {
-		try {
-			claim.get();
-		}
-		catch (InterruptedException ex) {
-			Thread.currentThread().interrupt();
-			once.interrupted();
-			await(claim);
-		}
-		catch (ExecutionException ex) {
-			await(claim);
-		}
-	}
-
-	private static void await(CompletableFuture<?> step) {
-		try {
-			step.join();
-		}
-		catch (CompletionException ex) {
-			if (ex.getCause() instanceof RuntimeException cause) {
-				// Give the exception the stack trace of the caller, as it was created on
-				// a thread of the store
-				cause.fillInStackTrace();
-				throw cause;
-			}
-			throw ex;
-		}
-	}
-
 	@Override
 	LockException refused(LockException reason) throws Throwable {
 		return this.call.refused(reason);
@@ -119,12 +83,12 @@ final class BlockingSteps extends LockInterceptor.Steps {
 	void end(List<LockLease> leases, @Nullable Object future, @Nullable Throwable failure) {
 		try {
 			endWatch();
-			await(this.call.finish((failure != null) ? failure : JobCall.failureIn(future)));
+			Futures.join(this.call.finish((failure != null) ? failure : JobCall.failureIn(future)));
 		}
 		finally {
 			release(leases, failure);
 		}
-		await(this.call.released());
+		Futures.join(this.call.released());
 	}
 
 	@Override
