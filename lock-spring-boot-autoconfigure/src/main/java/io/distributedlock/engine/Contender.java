@@ -259,6 +259,17 @@ final class Contender {
 		return this.queueKey.permits() == 1 || !mayBeGranted() || heir.startedAt() - this.undecidedSince <= 0;
 	}
 
+	/**
+	 * Return whether this is the place of a writer behind readers, and is older than the
+	 * call of another writer. That writer would overtake the readers that have queued up
+	 * in between, so a stream of writers could keep them out for ever.
+	 */
+	boolean mustYieldToReaders(Waiter heir) {
+		SeenHolder holder = holder();
+		return this.queueKey.permits() == 1 && holder != null && LeaseRequest.isShared(holder.owner())
+				&& heir.startedAt() - waitsSince() > 0;
+	}
+
 	boolean hasAsked() {
 		return this.asked;
 	}

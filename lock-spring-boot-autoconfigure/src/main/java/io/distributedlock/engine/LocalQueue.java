@@ -1,5 +1,6 @@
 package io.distributedlock.engine;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -69,6 +70,11 @@ final class LocalQueue {
 	private @Nullable Map<String, HeldLease> sharedLeases;
 
 	private long grantedAt;
+
+	/**
+	 * Whether a writer's place was given up for readers, and no contender has followed.
+	 */
+	private boolean yielded;
 
 	LocalQueue(Watchers watchers) {
 		this.watchers = watchers;
@@ -213,6 +219,16 @@ final class LocalQueue {
 		contender.setWaiter(waiter);
 		this.contenders++;
 		this.unserved = waiter.next();
+		this.yielded = false;
+	}
+
+	/**
+	 * Return for how long the new contender of a waiter counts as having waited. Zero
+	 * puts it at the end of the store's queue.
+	 */
+	Duration timeWaited(Waiter waiter, LockClock clock) {
+		return (waiter.queueKey().isOrdered() && !this.yielded)
+				? Duration.ofNanos(clock.nanoTime() - waiter.startedAt()) : Duration.ZERO;
 	}
 
 	/**
@@ -222,6 +238,11 @@ final class LocalQueue {
 	 * In an ordered queue, a waiter inherits an earlier place only near the end of its
 	 * wait time. Under overload, all waiters reach the front that late. Without inherited
 	 * places, the store would reserve the lock for one departed waiter after the other.
+	 * <p>
+	 * Behind readers, a place passes only to writers that were waiting when it was taken.
+	 * A later writer takes a new place at the end, even in an ordered queue. So readers
+	 * wait for at most the wait time of a writer. If no writer inherited such a place,
+	 * each one in a long queue would let new readers in, and none would get the lock.
 	 * @return the contenders to be closed
 	 */
 	List<Contender> takeUnneededContenders(LockClock clock) {
@@ -233,12 +254,16 @@ final class LocalQueue {
 		List<Contender> unneeded = new ArrayList<>();
 		for (Contender contender : left) {
 			Waiter heir = waiterWithoutContender();
-			if (heir != null && contender.mayServe(heir)
-					&& (!heir.queueKey().isOrdered() || heir.isNearlyOverdue(clock.nanoTime()))) {
-				contend(heir, contender);
+			if (heir == null || !contender.mayServe(heir)
+					|| (heir.queueKey().isOrdered() && !heir.isNearlyOverdue(clock.nanoTime()))) {
+				unneeded.add(contender);
+			}
+			else if (contender.mustYieldToReaders(heir)) {
+				this.yielded = true;
+				unneeded.add(contender);
 			}
 			else {
-				unneeded.add(contender);
+				contend(heir, contender);
 			}
 		}
 		return unneeded;

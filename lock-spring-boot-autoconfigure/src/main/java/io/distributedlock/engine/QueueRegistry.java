@@ -250,9 +250,7 @@ final class QueueRegistry {
 		if (waiter == null) {
 			return null;
 		}
-		Duration waited = queueKey.isOrdered() ? Duration.ofNanos(this.clock.nanoTime() - waiter.startedAt())
-				: Duration.ZERO;
-		Contender contender = this.dispatcher.create(queueKey, waited);
+		Contender contender = this.dispatcher.create(queueKey, queue.timeWaited(waiter, this.clock));
 		queue.contend(waiter, contender);
 		return contender;
 	}

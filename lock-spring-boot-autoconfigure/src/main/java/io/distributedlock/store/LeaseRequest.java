@@ -24,6 +24,13 @@ import org.jspecify.annotations.Nullable;
 public record LeaseRequest(String key, String owner, Duration ttl, Duration waited,
 		@Nullable CompanionKeysClaim companionKeys) {
 
+	/**
+	 * The owner ID that stands for all readers of a lock on a quorum.
+	 * @hidden
+	 */
+	@InternalApi
+	public static final String READERS = "readers@quorum/0:shared#";
+
 	private static final int EXCLUSIVE = 1;
 
 	private static final String MARK = "!";
@@ -98,6 +105,17 @@ public record LeaseRequest(String key, String owner, Duration ttl, Duration wait
 			return EXCLUSIVE;
 		}
 		return owner.endsWith("~") ? Integer.MAX_VALUE : Integer.parseInt(shared.group(1));
+	}
+
+	/**
+	 * Return whether a holder that a store has named shares its lock with others.
+	 * @param holder the ID of the holder
+	 * @return whether it is a reader or has one of several permits
+	 * @hidden
+	 */
+	@InternalApi
+	public static boolean isShared(String holder) {
+		return permits(holder) > EXCLUSIVE || holder.equals(READERS);
 	}
 
 	/**

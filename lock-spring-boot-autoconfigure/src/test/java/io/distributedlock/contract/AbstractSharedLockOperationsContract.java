@@ -96,6 +96,25 @@ public abstract class AbstractSharedLockOperationsContract extends AbstractTwoIn
 		assertEntersUnderAConstantStream(this.shared, this.spec);
 	}
 
+	@Test
+	@Tag("full")
+	void readersBehindAWriterThatGivesUpEnterBeforeALaterWriter() throws Exception {
+		makeReadyToQueue();
+		LockSpec writer = this.spec.withWaitTime(LONG_WAIT);
+		LockLease longRead = this.there.acquireAsync(this.shared).join();
+		long queued = this.counted.queued();
+		Future<LockLease> givingUp = this.here.acquireAsync(writer);
+		soon().until(() -> this.counted.queued() > queued);
+		Future<LockLease> reader = this.there.acquireAsync(this.shared.withWaitTime(LONG_WAIT));
+		awaitWaitingInStore(2);
+		Future<LockLease> later = this.here.acquireAsync(writer);
+		givingUp.cancel(false);
+		reader.get(10, TimeUnit.SECONDS).close();
+		assertThat(later).isNotDone();
+		longRead.close();
+		later.get(10, TimeUnit.SECONDS).close();
+	}
+
 	private void assertEntersUnderAConstantStream(LockSpec single, LockSpec stream) throws Exception {
 		makeReadyToQueue();
 		AtomicInteger holds = new AtomicInteger();
