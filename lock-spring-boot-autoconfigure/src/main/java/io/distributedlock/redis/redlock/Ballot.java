@@ -259,6 +259,10 @@ abstract class Ballot<V> {
 		return this.asked.size();
 	}
 
+	final boolean asks(NodeConnection node) {
+		return this.asked.contains(node);
+	}
+
 	final int missing() {
 		return this.missing;
 	}

@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -46,6 +47,11 @@ final class NodeConnection {
 	 */
 	private static final int MAX_PENDING_FOR_MEASURING = 256;
 
+	/**
+	 * How many scripts may wait for their repetition at a time.
+	 */
+	static final int MAX_REPETITIONS = 128;
+
 	private final Node node;
 
 	private final StatefulRedisConnection<byte[], byte[]> connection;
@@ -59,6 +65,8 @@ final class NodeConnection {
 	private final @Nullable RestartGuard guard;
 
 	private final AtomicInteger pending = new AtomicInteger();
+
+	private final Semaphore repetitions = new Semaphore(MAX_REPETITIONS);
 
 	private volatile long repliedAt = System.nanoTime();
 
@@ -164,6 +172,19 @@ final class NodeConnection {
 		}
 		catch (RuntimeException ex) {
 			return CompletableFuture.failedStage(RedisErrors.translate(ex));
+		}
+	}
+
+	/**
+	 * Repeat a script after a pause in nanoseconds, unless too many wait for that
+	 * already. So the load of repetitions does not grow with the number of locks.
+	 */
+	void repeatIfRoom(Runnable repetition, LockTimer timer, long pause) {
+		if (this.repetitions.tryAcquire()) {
+			timer.schedule(() -> {
+				this.repetitions.release();
+				repetition.run();
+			}, pause);
 		}
 	}
 

@@ -1,8 +1,10 @@
 package io.distributedlock.redis.redlock;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 
 import io.distributedlock.store.LeaseRequest;
@@ -13,10 +15,22 @@ import org.jspecify.annotations.Nullable;
 /**
  * Renewal of leases on all nodes. A majority decides for each lease.
  * <p>
+ * A renewed lease is restored on the nodes that lack it, so that it survives when all
+ * nodes restart one after another. That includes nodes in quarantine, whose replies do
+ * not count. No rival asks them for a vote, so none can be in the way.
+ * <p>
  * If the lock of a lock token follows its use key, only nodes that renew both count for
  * it. On any other node, the end of an earlier use may still shorten the lock.
  */
 final class Renewal extends Ballot<List<Boolean>> {
+
+	/**
+	 * The shortest pause before a restore is repeated. The pause is random, up to twice
+	 * as long, so that it does not fall into step with a rival's attempts.
+	 */
+	private static final long RESTORE_PAUSE = Duration.ofMillis(25).toNanos();
+
+	private final long startedAt = System.nanoTime();
 
 	private final List<LeaseRequest> leases;
 
@@ -44,7 +58,13 @@ final class Renewal extends Ballot<List<Boolean>> {
 	}
 
 	CompletionStage<List<RenewReply>> start(long timeout) {
-		ask(timeout, quorum().scripts().renew(this.leases, quorum().owners()::grantedToken));
+		ScriptCall<?, List<Boolean>> call = quorum().scripts().renew(this.leases, quorum().owners()::grantedToken);
+		for (NodeConnection node : quorum().connected()) {
+			if (!asks(node)) {
+				node.run(call).thenAcceptBoth(this.result, (held, replies) -> restore(node, held));
+			}
+		}
+		ask(timeout, call);
 		return this.result;
 	}
 
@@ -86,8 +106,7 @@ final class Renewal extends Ballot<List<Boolean>> {
 	}
 
 	/**
-	 * Put renewed leases back on a node that lacks them. So a lease that is held for long
-	 * survives when all nodes restart one after another.
+	 * Put renewed leases back on a node that lacks them.
 	 */
 	private void restore(NodeConnection voter, @Nullable List<Boolean> vote) {
 		for (int lease = 0; vote != null && lease < vote.size(); lease++) {
@@ -98,13 +117,20 @@ final class Renewal extends Ballot<List<Boolean>> {
 	}
 
 	/**
-	 * Restore a lease, unless its owner has released it.
+	 * Restore a lease, unless its owner has released it. A rival has the vote of a node
+	 * for a moment whenever it tries the lock. So repeat a refused restore until the next
+	 * renewal is due, because another node may restart before then.
 	 */
 	private void restore(NodeConnection voter, LeaseRequest lease) {
 		QuorumOwner owner = quorum().owners().find(lease);
 		Long token = (owner != null) ? owner.grantedToken() : null;
 		if (owner != null && token != null) {
-			voter.run(quorum().scripts().restore(lease, token), owner);
+			voter.run(quorum().scripts().restore(lease, token), owner).thenAccept((restored) -> {
+				if (restored == 0 && System.nanoTime() - this.startedAt < lease.ttl().toNanos() / 3) {
+					voter.repeatIfRoom(() -> restore(voter, lease), quorum().timer(),
+							ThreadLocalRandom.current().nextLong(RESTORE_PAUSE, 2 * RESTORE_PAUSE));
+				}
+			});
 		}
 	}
 
