@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  * <li>A new primary starts with its own replicas.
  * <li>If a primary is known to have restarted, its replicas have left, as one of them may
  * have been promoted meanwhile.
+ * <li>An instance that finds no replica at startup assumes that one has just left, unless
+ * the primary is neither watched nor shows that it has had one.
  * </ul>
  */
 final class KnownReplicas {
@@ -153,8 +155,11 @@ final class KnownReplicas {
 			this.target = Long.parseLong(offset);
 			this.targetSince = now;
 		}
-		// Only a primary that has had a replica has a backlog
-		if (this.starting && count(now) == 0 && "1".equals(fields.get("repl_backlog_active"))) {
+		// A backlog shows that there was a replica, but a restart can remove it. A
+		// watched
+		// primary is meant to have replicas, so it needs no such sign
+		boolean mayHaveHadReplica = this.mayBePromoted != null || "1".equals(fields.get("repl_backlog_active"));
+		if (this.starting && count(now) == 0 && mayHaveHadReplica) {
 			this.absentSince.put(UNSEEN, now);
 		}
 		this.starting = false;

@@ -53,10 +53,12 @@ interface PrimarySource {
 	 * @param primary whether that Redis is the primary
 	 * @param version higher for a server with more recent knowledge
 	 * @param failingOver whether the server is replacing that Redis
+	 * @param pingAge how long ago that Redis last answered the server, or zero if unknown
 	 * @param askedAt when the request was sent, by {@link System#nanoTime()}
 	 * @param receivedAt when the reply arrived
 	 */
-	record Report(RedisURI node, boolean primary, long version, boolean failingOver, long askedAt, long receivedAt) {
+	record Report(RedisURI node, boolean primary, long version, boolean failingOver, Duration pingAge, long askedAt,
+			long receivedAt) {
 
 		/**
 		 * Return whether this server has been silent for some time while others replied.

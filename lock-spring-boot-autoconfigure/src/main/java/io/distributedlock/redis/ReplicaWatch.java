@@ -141,8 +141,8 @@ final class ReplicaWatch implements ReplicaPolicy {
 		}
 		Primary primary = this.primaries.get(server);
 		String advice = (primary != null && primary.address != null && primary.replicas.isOverdue(System.nanoTime()))
-				? "A replica has left, and no Sentinel has confirmed since that this server is still the primary. "
-						+ "Either no Sentinel answers, or a failover is under way. Check the Sentinels"
+				? "A replica has left, and the Sentinels have not confirmed since that this server is still the primary. "
+						+ "Either none answers, most cannot reach this server, or a failover is under way. Check the Sentinels"
 				: ("A replica counts for %d s after it has left. One that hangs or has lost its machine counts until "
 						+ "Redis's 'repl-timeout', unless you drop it with 'CLIENT KILL' on the primary")
 					.formatted(KnownReplicas.GRACE.toSeconds());

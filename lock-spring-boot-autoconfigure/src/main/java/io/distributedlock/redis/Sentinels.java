@@ -47,6 +47,13 @@ final class Sentinels implements PrimarySource {
 	 */
 	private static final Duration MAX_LAG_OF_LEADER = Duration.ofSeconds(10);
 
+	/**
+	 * A Sentinel pings the primary at least once a second. After this time without an
+	 * answer, it counts as cut off. Its own flag {@code s_down} would come too late,
+	 * because the failover follows at once.
+	 */
+	private static final Duration MAX_PING_AGE = Duration.ofSeconds(2);
+
 	private final RedisSentinelConfiguration configuration;
 
 	private final RedisUris uris;
@@ -98,10 +105,12 @@ final class Sentinels implements PrimarySource {
 	Report report(List<String> address, Map<String, String> state, long askedAt, long receivedAt) {
 		// After the promotion, the leader names the new primary, but describes the old
 		// one and its failover until it has reconfigured the other replicas
-		boolean failingOver = state.getOrDefault("flags", "").contains("failover_in_progress")
-				&& address.get(0).equals(state.get("ip")) && address.get(1).equals(state.get("port"));
+		boolean described = address.get(0).equals(state.get("ip")) && address.get(1).equals(state.get("port"));
+		boolean failingOver = described && state.getOrDefault("flags", "").contains("failover_in_progress");
+		long pingAge = described ? Long.parseLong(state.getOrDefault("last-ok-ping-reply", "0")) : 0;
 		return new Report(this.uris.node(address.get(0), Integer.parseInt(address.get(1))), true,
-				Long.parseLong(state.getOrDefault("config-epoch", "0")), failingOver, askedAt, receivedAt);
+				Long.parseLong(state.getOrDefault("config-epoch", "0")), failingOver, Duration.ofMillis(pingAge),
+				askedAt, receivedAt);
 	}
 
 	@Override
@@ -121,8 +130,8 @@ final class Sentinels implements PrimarySource {
 
 	/**
 	 * Rule out a promotion only if a Sentinel that was asked after the grace period names
-	 * the primary, and no other objects. The time of the request counts, because a late
-	 * reply describes the past.
+	 * the primary, no other objects, and the primary is not cut off. The time of the
+	 * request counts, because a late reply describes the past.
 	 */
 	@Override
 	public boolean mayHavePromoted(RedisURI primary, long leftAt, List<Report> reports) {
@@ -134,8 +143,23 @@ final class Sentinels implements PrimarySource {
 							&& report.askedAt() - leftAt >= KnownReplicas.GRACE.toNanos());
 		// Any Sentinel may be the leader, so each must have had its say
 		boolean allAsked = recent.stream().allMatch((report) -> report.askedAt() - leftAt >= 0);
-		return !named || !allAsked || recent(reports, MAX_LAG_OF_LEADER).stream()
+		return !named || !allAsked || isCutOff(primary, leftAt, recent) || recent(reports, MAX_LAG_OF_LEADER).stream()
 			.anyMatch((report) -> report.failingOver() && report.node().equals(primary));
+	}
+
+	/**
+	 * Return whether most Sentinels that name the primary do not reach it, and so are
+	 * about to replace it. A tie is not enough, because one Sentinel of two may be cut
+	 * off itself.
+	 */
+	private static boolean isCutOff(RedisURI primary, long leftAt, List<Report> reports) {
+		List<Report> naming = reports.stream().filter((report) -> report.node().equals(primary)).toList();
+		// An answer from before the replica left says nothing about a partition
+		long reaching = naming.stream()
+			.filter((report) -> report.pingAge().compareTo(MAX_PING_AGE) < 0)
+			.filter((report) -> report.pingAge().toNanos() <= report.askedAt() - leftAt)
+			.count();
+		return 2 * reaching < naming.size();
 	}
 
 	private static List<Report> recent(List<Report> reports, Duration maxLag) {

@@ -59,7 +59,7 @@ final class StaticNodes implements PrimarySource {
 		return commands.role().thenApply((role) -> {
 			boolean primary = "master".equals(role.get(0));
 			long replicationOffset = primary ? (Long) role.get(1) : 0;
-			return new Report(server, primary, replicationOffset, false, askedAt, System.nanoTime());
+			return new Report(server, primary, replicationOffset, false, Duration.ZERO, askedAt, System.nanoTime());
 		});
 	}
 

@@ -2,13 +2,14 @@ package io.distributedlock.redis;
 
 import java.util.stream.LongStream;
 
+import io.distributedlock.redis.FailoverModel.Failover;
 import io.distributedlock.redis.FailoverModel.Result;
 import io.distributedlock.redis.FailoverModel.Rule;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -22,11 +23,11 @@ class FailoverModelTests {
 	private static final long RUNS = Long.getLong("failover.runs", 200);
 
 	@ParameterizedTest
-	@ValueSource(booleans = { false, true })
-	void formerPrimaryConfirmsNoLockWhileAReachableSentinelKnowsOfTheFailover(boolean primaryRestarts) {
+	@EnumSource
+	void formerPrimaryConfirmsNoLockThatThePromotedReplicaLacks(Failover kind) {
 		for (long seed = 0; seed < RUNS; seed++) {
-			Result result = new FailoverModel(seed, Rule.COMPLETE).withFailover(primaryRestarts).run();
-			assertThat(result.confirmedAfterPromotion()).as("lock on the former primary with seed %d", seed).isNull();
+			Result result = new FailoverModel(seed, Rule.COMPLETE).withFailover(kind).run();
+			assertThat(result.lostLockAt()).as("lock on the former primary with seed %d", seed).isNull();
 			assertThat(result.moved()).as("move to the new primary with seed %d", seed).isTrue();
 		}
 	}
@@ -40,12 +41,22 @@ class FailoverModelTests {
 		}
 	}
 
+	@Test
+	void oneSentinelThatIsCutOffDoesNotStopLocks() {
+		for (long seed = 0; seed < RUNS / 4; seed++) {
+			// If another goes silent before its next ping, it is ignored 3 s later
+			assertThat(new FailoverModel(seed, Rule.COMPLETE).withRestart().withSentinelCutOff().run().longestRefusal())
+				.as("milliseconds without a lock with seed %d", seed)
+				.isLessThan(4500);
+		}
+	}
+
 	@ParameterizedTest
-	@CsvSource({ "TRUSTS_THE_TIMER, false", "FORGETS_AT_RESTART, true" })
-	void modelFindsTheFaultOfAnIncompleteRule(Rule rule, boolean primaryRestarts) {
-		assertThat(LongStream.range(0, 20)
-			.mapToObj((seed) -> new FailoverModel(seed, rule).withFailover(primaryRestarts).run()))
-			.anyMatch((result) -> result.confirmedAfterPromotion() != null);
+	@CsvSource({ "TRUSTS_THE_TIMER, PLANNED", "FORGETS_AT_RESTART, PRIMARY_RESTARTS",
+			"TRUSTS_THE_BACKLOG, INSTANCE_STARTS_IN_OUTAGE", "IGNORES_PINGS, PRIMARY_IS_CUT_OFF" })
+	void modelFindsTheFaultOfAnIncompleteRule(Rule rule, Failover kind) {
+		assertThat(LongStream.range(0, 20).mapToObj((seed) -> new FailoverModel(seed, rule).withFailover(kind).run()))
+			.anyMatch((result) -> result.lostLockAt() != null);
 	}
 
 }

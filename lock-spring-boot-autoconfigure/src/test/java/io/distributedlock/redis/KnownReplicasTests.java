@@ -174,6 +174,14 @@ class KnownReplicasTests {
 	}
 
 	@Test
+	void startingInstanceAssumesAReplicaOfAWatchedPrimaryThatHasNoBacklog() {
+		this.replicas = new KnownReplicas(true, (leftAt) -> false);
+		this.replicas.update(info().replace("repl_backlog_active:1", "repl_backlog_active:0"), this.now);
+		assertThat(after(2999)).isEqualTo(1);
+		assertThat(after(1)).isZero();
+	}
+
+	@Test
 	void madeUpReplyOfAProxyIsRefused() {
 		assertThatExceptionOfType(LockStoreException.class)
 			.isThrownBy(() -> this.replicas.update(

@@ -38,7 +38,7 @@ class LeftReplicaIntegrationTests {
 
 	private static final String NAME = RedisSentinelProcess.MASTER_NAME;
 
-	private static final String UNCONFIRMED = "no Sentinel has confirmed since that this server is still the primary";
+	private static final String UNCONFIRMED = "the Sentinels have not confirmed since that this server is still the primary";
 
 	private final Deque<AutoCloseable> cleanup = new ArrayDeque<>();
 
@@ -85,6 +85,29 @@ class LeftReplicaIntegrationTests {
 	}
 
 	@Test
+	void noLockIsGrantedWhileTheSentinelCannotReachThePrimary() {
+		RedisSentinelProcess redis = closed(RedisSentinelProcess.start(1));
+		RedisServerProcess sentinel = redis.sentinels().get(0);
+		sentinel.cli("SENTINEL", "SET", NAME, "down-after-milliseconds", "100000");
+		start(sentinels(sentinel), redis.master());
+		pingWith("UNKNOWN", sentinel);
+		redis.replica().kill();
+		awaitRefusalForLackOfASentinel();
+		pingWith("PING", sentinel);
+		Patience.await().until(() -> refusal() == null);
+	}
+
+	@Test
+	void locksGoOnWithOneSentinelThatIsCutOffAndAShortDownAfterMilliseconds() {
+		RedisSentinelProcess redis = closed(RedisSentinelProcess.start(2));
+		start(sentinels(redis.sentinels().get(0), redis.sentinels().get(1)), redis.master());
+		redis.replica().kill();
+		pingWith("UNKNOWN", redis.sentinels().get(0));
+		redis.sentinels().forEach((each) -> each.cli("SENTINEL", "SET", NAME, "down-after-milliseconds", "200"));
+		Patience.await().until(() -> refusal() == null);
+	}
+
+	@Test
 	void locksGoOnWithDeadAddressesABalancerAndAUserWithoutSentinelMaster() {
 		RedisSentinelProcess redis = closed(RedisSentinelProcess.start(2));
 		MovableAddress balanced = new MovableAddress(redis.sentinels().get(0));
@@ -123,6 +146,14 @@ class LeftReplicaIntegrationTests {
 			return refusal.getCause() instanceof LockNotReplicatedException
 					&& refusal.getMessage().contains(UNCONFIRMED);
 		});
+	}
+
+	/**
+	 * Set the command with which a Sentinel pings. To the Sentinel, an unknown one has
+	 * the effect of a partition.
+	 */
+	private static void pingWith(String command, RedisServerProcess sentinel) {
+		sentinel.cli("SENTINEL", "SET", NAME, "rename-command", "PING", command);
 	}
 
 	private static RedisSentinelConfiguration sentinels(RedisEndpoint... addresses) {

@@ -1,5 +1,6 @@
 package io.distributedlock.redis;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -85,7 +86,7 @@ class PrimaryChoiceTests {
 
 	@Test
 	void failoverOfASilentSentinelCountsForTenSeconds() {
-		Report leader = new Report(A, true, 0, true, 0, 0);
+		Report leader = new Report(A, true, 0, true, Duration.ZERO, 0, 0);
 		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(leader, primary(A, 0, 10)))).isTrue();
 		assertThat(this.sentinels.mayHavePromoted(A, 0, List.of(leader, primary(A, 0, 11)))).isFalse();
 	}
@@ -99,8 +100,38 @@ class PrimaryChoiceTests {
 	}
 
 	@Test
+	void halfOfTheSentinelsMustStillReachThePrimary() {
+		Report reaches = pinged("a", 5, 1100);
+		Report cutOff = pinged("a", 5, 2000);
+		assertThat(this.sentinels.mayHavePromoted(reaches.node(), 0, List.of(cutOff))).isTrue();
+		assertThat(this.sentinels.mayHavePromoted(reaches.node(), 0, List.of(reaches, cutOff, cutOff))).isTrue();
+		assertThat(this.sentinels.mayHavePromoted(reaches.node(), 0, List.of(reaches, cutOff))).isFalse();
+	}
+
+	@Test
+	void pingFromBeforeTheReplicaLeftDoesNotCount() {
+		Report cutOff = pinged("a", 3, 3100);
+		Report slow = pinged("a", 1, 1100);
+		assertThat(this.sentinels.mayHavePromoted(cutOff.node(), 0, List.of(cutOff, slow, slow))).isTrue();
+	}
+
+	@Test
+	void pingsOfAnotherServerCountNeitherWay() {
+		Report reaches = pinged("a", 5, 0);
+		Report cutOff = pinged("a", 5, 9000);
+		assertThat(this.sentinels.mayHavePromoted(reaches.node(), 0, List.of(cutOff, pinged("b", 5, 0)))).isTrue();
+		assertThat(this.sentinels.mayHavePromoted(reaches.node(), 0, List.of(reaches, cutOff, pinged("b", 5, 9000))))
+			.isFalse();
+		long time = TimeUnit.SECONDS.toNanos(5);
+		Report leader = this.sentinels.report(List.of("a", "1"),
+				Map.of("ip", "b", "port", "1", "last-ok-ping-reply", "9000"), time, time);
+		assertThat(this.sentinels.mayHavePromoted(leader.node(), 0, List.of(leader))).isFalse();
+	}
+
+	@Test
 	void promotedNodeTakesOverOnlyWhenThePrimaryIsSilent() {
-		assertThat(this.nodes.choose(null, List.of(primary(A, 5, 0), new Report(B, false, 0, false, 0, 0))))
+		assertThat(
+				this.nodes.choose(null, List.of(primary(A, 5, 0), new Report(B, false, 0, false, Duration.ZERO, 0, 0))))
 			.isEqualTo(A);
 		assertThat(this.nodes.choose(A, List.of(primary(A, 5, 1), primary(B, 6, 1)))).isEqualTo(A);
 		assertThat(this.nodes.choose(A, List.of(primary(A, 5, 1), primary(B, 6, 2)))).isEqualTo(B);
@@ -127,14 +158,20 @@ class PrimaryChoiceTests {
 		assertThat(LockClusterClient.supersedes(foreign, after)).isFalse();
 	}
 
+	private Report pinged(String host, long second, long millisAgo) {
+		long time = TimeUnit.SECONDS.toNanos(second);
+		return this.sentinels.report(List.of(host, "1"),
+				Map.of("ip", host, "port", "1", "last-ok-ping-reply", Long.toString(millisAgo)), time, time);
+	}
+
 	private static Report late(RedisURI node, long askedInSecond, long second) {
-		return new Report(node, true, 0, false, TimeUnit.SECONDS.toNanos(askedInSecond),
+		return new Report(node, true, 0, false, Duration.ZERO, TimeUnit.SECONDS.toNanos(askedInSecond),
 				TimeUnit.SECONDS.toNanos(second));
 	}
 
 	private static Report primary(RedisURI node, long version, long second) {
 		long time = TimeUnit.SECONDS.toNanos(second);
-		return new Report(node, true, version, false, time, time);
+		return new Report(node, true, version, false, Duration.ZERO, time, time);
 	}
 
 }
