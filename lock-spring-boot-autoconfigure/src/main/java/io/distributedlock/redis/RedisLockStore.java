@@ -5,25 +5,21 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreUnavailableException;
-import io.distributedlock.internal.CompletionThreads;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.redis.LockCommand.Action;
-import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.KeyScan;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.redis.internal.RedisKeys;
 import io.distributedlock.redis.internal.Replies;
-import io.distributedlock.redis.internal.TimeLimits;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.JobRecordStore;
 import io.distributedlock.store.LeaseRequest;
@@ -39,7 +35,6 @@ import io.lettuce.core.resource.ClientResources;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
-import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.Assert;
 import org.springframework.util.ObjectUtils;
@@ -85,8 +80,6 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 	private final String channels;
 
 	private final Duration fenceTtl;
-
-	private final boolean cluster;
 
 	private final MovingSlot movingSlot;
 
@@ -137,7 +130,6 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		this.channels = keyPrefix + "grants:";
 		this.fenceTtl = fenceTtl;
 		this.scripts = LockScripts.of(this.channels, fenceTtl, TOKENS_PER_GRANT);
-		this.cluster = RedisConfiguration.isClusterConfiguration(connection.redis());
 		this.movingSlot = new MovingSlot(fenceTtl, TOKENS_PER_GRANT);
 		this.replicas = replicas;
 	}
@@ -450,109 +442,11 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 
 	@Override
 	public CompletionStage<Void> start(String instance, StoreListener listener) {
-		String channel = this.channels + instance;
-		RedisSession started = connect(channel, listener);
-		prepareReconnections(started, listener);
+		SessionWiring wiring = new SessionWiring(this.connection, this.keys, this.scripts, this.movingSlot,
+				this.replicas, this.waitForReplicas, this.recent);
+		RedisSession started = wiring.connect(this.channels + instance, listener);
 		this.session = started;
-		return runStartupChecks(started, instance);
-	}
-
-	/**
-	 * Begin to connect.
-	 * @param channel the channel of the messages for this instance
-	 */
-	private RedisSession connect(String channel, StoreListener listener) {
-		TimeLimits limits = new TimeLimits(listener.responseTimeout());
-		LockConnectionFactory factory = new LockConnectionFactory(this.connection, limits);
-		factory.afterPropertiesSet();
-		factory.start();
-		LockConnection<RedisServers> connection = new LockConnection<>(factory::connect, factory::disconnect,
-				factory::reconnectFailure, !this.connection.client().isUseSsl());
-		HintSubscription hints = new HintSubscription("Redis", factory::connectPubSub, channel, listener);
-		// Not a pool of Lettuce, whose threads would inherit the first caller's class
-		// loader
-		Executor firstSender = CompletionThreads.create();
-		CommandBatcher batcher = new CommandBatcher(() -> connection.connected().commands(), (failure) -> {
-			factory.suspectFailover();
-			return connection.failed(failure);
-		}, firstSender, false, this.scripts, this.movingSlot, limits, System::nanoTime);
-		ReplicationGuard guard = guard(factory, batcher, limits);
-		ServerChecks checks = new ServerChecks(() -> connection.connected().commands(), this.keys, limits);
-		hints.requirePublishing(() -> checks.publish(channel));
-		hints.retryFailedAttempts();
-		HintCheck hintCheck = this.cluster ? null
-				: new HintCheck(hints, () -> checks.isHeard(channel), System::nanoTime);
-		return new RedisSession(factory, connection, batcher, new ClusterSlots(this.keys, this.cluster), hints,
-				hintCheck, checks, guard);
-	}
-
-	private @Nullable ReplicationGuard guard(LockConnectionFactory factory, CommandBatcher batcher, TimeLimits limits) {
-		if (!this.waitForReplicas && this.replicas.count() == 0) {
-			return null;
-		}
-		LockConnection<RedisServers> connection = ReplicationGuard.connect(factory::connectSeparately);
-		FixedReplicas minimum = new FixedReplicas(this.replicas);
-		Duration timeout = this.replicas.timeout();
-		if (!this.waitForReplicas) {
-			return new ReplicationGuard(connection, minimum, this.keys, timeout, limits, () -> false);
-		}
-		ReplicaWatch watch = new ReplicaWatch(connection::connected, factory::mayHavePromoted, minimum, limits);
-		factory.whenConnected(watch::expire);
-		return new ReplicationGuard(connection, watch, this.keys, timeout, limits, batcher::mayCombineLocks);
-	}
-
-	/**
-	 * Set what happens when a connection is lost, is back, or leads to a former primary.
-	 */
-	private void prepareReconnections(RedisSession current, StoreListener listener) {
-		LockConnectionFactory factory = current.factory();
-		HintSubscription hints = current.hints();
-		HintCheck hintCheck = current.hintCheck();
-		ReplicationGuard guard = current.guard();
-		LockStoreUnavailableException replaced = new LockStoreUnavailableException("The connection was replaced", null);
-		current.connection().whenReplaced(() -> {
-			current.batcher().abandonCalls(replaced);
-			this.recent.repeat();
-		}, () -> {
-			hints.openAgain();
-			// Check all locks, as the new primary may lack some that the old one has
-			// granted
-			listener.checkAll();
-			if (guard != null) {
-				guard.reconnect(replaced, factory.watchesPrimary());
-			}
-		});
-		factory.whenPrimaryChanged(() -> current.connection().replace(replaced));
-		factory.whenLost(hints::verify);
-		factory.whenConnected((hintCheck != null) ? hintCheck::connected : hints::verify);
-		if (this.cluster) {
-			current.connection().replaceAfter(new RedirectionLoops(System::nanoTime)::needsReconnection);
-		}
-		else if (guard != null) {
-			factory.whenLost(guard::suspectSwitch);
-		}
-	}
-
-	/**
-	 * Wait for the connections, and find out what the server allows.
-	 */
-	private CompletionStage<Void> runStartupChecks(RedisSession current, String instance) {
-		ReplicationGuard guard = current.guard();
-		CommandBatcher batcher = current.batcher();
-		ServerChecks checks = current.checks();
-		CompletionStage<Void> guarded = (guard != null) ? guard.start() : CompletableFuture.completedStage(null);
-		CompletionStage<Void> connected = current.connection().firstAttempt().thenCompose((ignored) -> guarded);
-		CompletionStage<Void> batched = current.connection()
-			.firstAttempt()
-			.exceptionally((failure) -> null)
-			.thenCompose((ignored) -> (this.batching && !this.cluster)
-					? checks.whenBatchesAreSafe(batcher::allowBatches) : CompletableFuture.completedStage(null));
-		return connected.thenCompose((ignored) -> selfTest(instance))
-			.thenCompose((ignored) -> batched)
-			// A server that allows batches has shown that it has all keys
-			.thenCompose((ignored) -> (!batcher.mayCombineLocks() && !this.cluster) ? checks.warnOfOtherNodes()
-					: CompletableFuture.completedStage(null))
-			.exceptionallyCompose(checks::withVersion);
+		return wiring.runStartupChecks(started, this.batching, () -> selfTest(instance));
 	}
 
 	/**
@@ -575,15 +469,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		RedisSession stopped = this.session;
 		this.session = null;
 		if (stopped != null) {
-			Optional.ofNullable(stopped.guard()).ifPresent(ReplicationGuard::stop);
-			Connections.closeAll(() -> {
-				try {
-					stopped.hints().close();
-				}
-				finally {
-					stopped.factory().destroy();
-				}
-			}, this.connection.client().getShutdownQuietPeriod());
+			stopped.close(this.connection.client().getShutdownQuietPeriod());
 		}
 	}
 

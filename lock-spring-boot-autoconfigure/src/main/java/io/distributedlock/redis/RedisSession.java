@@ -1,5 +1,6 @@
 package io.distributedlock.redis;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -7,6 +8,7 @@ import java.util.function.Function;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.internal.Futures;
+import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.HintSubscription;
 import io.distributedlock.redis.internal.LuaScript;
 import io.distributedlock.redis.internal.RedisErrors;
@@ -62,6 +64,24 @@ record RedisSession(LockConnectionFactory factory, LockConnection<RedisServers> 
 			Function<RedisClusterAsyncCommands<byte[], byte[]>, CompletionStage<T>> otherwise) {
 		return reply.exceptionallyCompose((failure) -> RedisErrors.isSlotMoving(failure)
 				? otherwise.apply(this.connection.connected().commands()) : CompletableFuture.failedStage(failure));
+	}
+
+	/**
+	 * Close all connections. Blocks for a moment.
+	 * @param quietPeriod the quiet period of the client's shutdown
+	 */
+	void close(Duration quietPeriod) {
+		if (this.guard != null) {
+			this.guard.stop();
+		}
+		Connections.closeAll(() -> {
+			try {
+				this.hints.close();
+			}
+			finally {
+				this.factory.destroy();
+			}
+		}, quietPeriod);
 	}
 
 }
