@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import java.util.concurrent.CompletionStage;
 
+import io.distributedlock.redis.WaitResult.Requirement;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 
 /**
@@ -16,7 +17,7 @@ record FixedReplicas(RequiredReplicas required) implements ReplicaPolicy {
 			long millis) {
 		int count = this.required.count();
 		return commands.waitForReplication(count, millis)
-			.thenApply((confirmed) -> new WaitResult(count, millis, confirmed, count));
+			.thenApply((confirmed) -> new WaitResult(count, millis, confirmed, count, Requirement.MINIMUM));
 	}
 
 	@Override

@@ -12,7 +12,6 @@ import java.util.regex.Pattern;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.redis.internal.Replies;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Decides from the replies of a primary to {@code INFO replication} how many replicas
@@ -55,7 +54,9 @@ final class KnownReplicas {
 
 	private final Map<String, Long> absentSince = new HashMap<>();
 
-	private final @Nullable LongPredicate mayBePromoted;
+	private final Server server;
+
+	private final LongPredicate mayBePromoted;
 
 	private boolean starting;
 
@@ -73,10 +74,10 @@ final class KnownReplicas {
 	 * @param starting whether the instance is starting, and so may have missed a
 	 * promotion that is still under way
 	 * @param mayBePromoted tells whether a replica that left at some time may have been
-	 * promoted although the grace period is over. Null if no {@link PrimaryWatch} has
-	 * chosen the server, so that a reply may come from another one than the last
+	 * promoted although the grace period is over
 	 */
-	KnownReplicas(boolean starting, @Nullable LongPredicate mayBePromoted) {
+	KnownReplicas(Server server, boolean starting, LongPredicate mayBePromoted) {
+		this.server = server;
 		this.starting = starting;
 		this.mayBePromoted = mayBePromoted;
 	}
@@ -93,9 +94,8 @@ final class KnownReplicas {
 	 * Forget the replicas that have left and cannot have been promoted.
 	 */
 	private void forgetAbsent(long now) {
-		LongPredicate doubt = this.mayBePromoted;
 		this.absentSince.values()
-			.removeIf((since) -> now - since >= GRACE.toNanos() && (doubt == null || !doubt.test(since)));
+			.removeIf((since) -> now - since >= GRACE.toNanos() && !this.mayBePromoted.test(since));
 	}
 
 	/**
@@ -158,7 +158,7 @@ final class KnownReplicas {
 		// A backlog shows that there was a replica, but a restart can remove it. A
 		// watched
 		// primary is meant to have replicas, so it needs no such sign
-		boolean mayHaveHadReplica = this.mayBePromoted != null || "1".equals(fields.get("repl_backlog_active"));
+		boolean mayHaveHadReplica = this.server == Server.WATCHED || "1".equals(fields.get("repl_backlog_active"));
 		if (this.starting && count(now) == 0 && mayHaveHadReplica) {
 			this.absentSince.put(UNSEEN, now);
 		}
@@ -166,12 +166,11 @@ final class KnownReplicas {
 	}
 
 	/**
-	 * Handle a new replication ID. It shows a restart if the server is known to be the
-	 * same, and otherwise a new primary.
+	 * Handle a new replication ID, whose meaning depends on the {@link Server}.
 	 */
 	private void startAnew(String id, long now) {
 		this.replicationId = id;
-		if (this.mayBePromoted != null) {
+		if (this.server == Server.WATCHED) {
 			this.present.forEach((replica) -> this.absentSince.put(replica, now));
 		}
 		else {
@@ -212,6 +211,25 @@ final class KnownReplicas {
 			}
 		}
 		return offsets;
+	}
+
+	/**
+	 * What is known about the server that replies.
+	 */
+	enum Server {
+
+		/**
+		 * A {@link PrimaryWatch} has chosen it, so all replies come from the same server,
+		 * and a new replication ID shows a restart.
+		 */
+		WATCHED,
+
+		/**
+		 * A reply may come from another server than the last, as behind one address, so a
+		 * new replication ID is taken for a new primary.
+		 */
+		UNWATCHED
+
 	}
 
 }

@@ -16,6 +16,8 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.Sweep;
+import io.distributedlock.redis.KnownReplicas.Server;
+import io.distributedlock.redis.WaitResult.Requirement;
 import io.distributedlock.redis.internal.RedisErrors;
 import io.distributedlock.redis.internal.TimeLimits;
 import io.lettuce.core.RedisURI;
@@ -116,27 +118,25 @@ final class ReplicaWatch implements ReplicaPolicy {
 	public CompletionStage<WaitResult> await(String server, RedisClusterAsyncCommands<byte[], byte[]> commands,
 			long millis) {
 		Primary primary = primary(this.connection.get(), server);
-		int asked = needed(primary);
+		int least = this.minimum.required().count();
+		int asked = Math.max(least, primary.replicas.count(System.nanoTime()));
 		long timeout = primary.replicas.missesReplica() ? Math.min(millis, SHORT_WAIT_MILLIS) : millis;
 		return update(primary, commands).thenCombine(nameSetting("WAIT", commands.waitForReplication(asked, timeout)),
 				(updated, found) -> {
-					int needed = needed(primary);
+					int known = primary.replicas.count(System.nanoTime());
 					long accepted = primary.replicas.accepted(found);
 					if (accepted < found) {
 						// The missing replica may be back, which the next INFO will show
 						primary.freshUntil = System.nanoTime();
 					}
-					return new WaitResult(asked, timeout, accepted, needed);
+					return (known > least) ? new WaitResult(asked, timeout, accepted, known, Requirement.ALL_REPLICAS)
+							: new WaitResult(asked, timeout, accepted, least, Requirement.MINIMUM);
 				});
-	}
-
-	private int needed(Primary primary) {
-		return Math.max(this.minimum.required().count(), primary.replicas.count(System.nanoTime()));
 	}
 
 	@Override
 	public String explain(String server, WaitResult result) {
-		if (result.needed() == this.minimum.required().count()) {
+		if (result.requirement() == Requirement.MINIMUM) {
 			return this.minimum.explain(server, result);
 		}
 		Primary primary = this.primaries.get(server);
@@ -189,10 +189,15 @@ final class ReplicaWatch implements ReplicaPolicy {
 	 */
 	private Primary primary(RedisServers servers, String id) {
 		RedisURI address = servers.watchedPrimary();
-		return this.primaries.compute(id,
-				(key, known) -> (known != null && Objects.equals(known.address, address)) ? known
-						: new Primary(address, new KnownReplicas(this.starting,
-								(address != null) ? (leftAt) -> this.mayHavePromoted.test(address, leftAt) : null)));
+		return this.primaries.compute(id, (key, known) -> (known != null && Objects.equals(known.address, address))
+				? known : new Primary(address, knownReplicas(address)));
+	}
+
+	private KnownReplicas knownReplicas(@Nullable RedisURI address) {
+		if (address == null) {
+			return new KnownReplicas(Server.UNWATCHED, this.starting, (leftAt) -> false);
+		}
+		return new KnownReplicas(Server.WATCHED, this.starting, (leftAt) -> this.mayHavePromoted.test(address, leftAt));
 	}
 
 	private void pollUnlessStopped() {

@@ -7,8 +7,9 @@ package io.distributedlock.redis;
  * @param timeout its timeout, in milliseconds
  * @param confirmed how many replicas had the writes
  * @param needed how many were needed when the reply arrived
+ * @param requirement what decided that number
  */
-record WaitResult(int asked, long timeout, long confirmed, int needed) {
+record WaitResult(int asked, long timeout, long confirmed, int needed, Requirement requirement) {
 
 	boolean isEnough() {
 		return this.confirmed >= this.needed;
@@ -31,6 +32,23 @@ record WaitResult(int asked, long timeout, long confirmed, int needed) {
 		// The whole timeout counts, so that a server that replies early is not asked in a
 		// tight loop
 		return Math.max(0, allowed - Math.max(this.timeout, elapsed));
+	}
+
+	/**
+	 * What decides how many replicas are needed.
+	 */
+	enum Requirement {
+
+		/**
+		 * {@code min-replicas}, unless more replicas count.
+		 */
+		MINIMUM,
+
+		/**
+		 * The {@link KnownReplicas}, which are more than the minimum.
+		 */
+		ALL_REPLICAS
+
 	}
 
 }

@@ -9,6 +9,7 @@ import java.util.Random;
 import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 
+import io.distributedlock.redis.KnownReplicas.Server;
 import io.distributedlock.redis.PrimarySource.Report;
 import io.lettuce.core.RedisURI;
 
@@ -234,7 +235,8 @@ final class FailoverModel {
 
 	private KnownReplicas knownReplicas(boolean starting) {
 		LongPredicate asksSentinels = (leftAt) -> this.choice.mayHavePromoted(this.primary, leftAt, this.lastRound);
-		return new KnownReplicas(starting, (this.rule == Rule.TRUSTS_THE_TIMER) ? (leftAt) -> false : asksSentinels);
+		return new KnownReplicas(Server.WATCHED, starting,
+				(this.rule == Rule.TRUSTS_THE_TIMER) ? (leftAt) -> false : asksSentinels);
 	}
 
 	private Span span(int earliest, int latest, int longest) {

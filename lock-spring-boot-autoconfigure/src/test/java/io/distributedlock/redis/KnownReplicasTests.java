@@ -5,6 +5,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.redis.KnownReplicas.Server;
 import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -15,7 +16,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 class KnownReplicasTests {
 
-	private KnownReplicas replicas = new KnownReplicas(false, null);
+	private KnownReplicas replicas = unwatched(false);
 
 	private String replicationId = "first";
 
@@ -118,7 +119,7 @@ class KnownReplicasTests {
 
 	@Test
 	void replicasOfARestartedPrimaryHaveLeft() {
-		this.replicas = new KnownReplicas(false, (leftAt) -> false);
+		this.replicas = new KnownReplicas(Server.WATCHED, false, (leftAt) -> false);
 		after(0, online("a", 1000), online("b", 1000));
 		this.replicationId = "second";
 		assertThat(after(60_000)).isEqualTo(2);
@@ -131,7 +132,7 @@ class KnownReplicasTests {
 	@Test
 	void replicaThatHasLeftCountsUntilItsPromotionIsRuledOut() {
 		AtomicBoolean inDoubt = new AtomicBoolean(true);
-		this.replicas = new KnownReplicas(false, (leftAt) -> inDoubt.get());
+		this.replicas = new KnownReplicas(Server.WATCHED, false, (leftAt) -> inDoubt.get());
 		after(0, online("a", 1000));
 		after(1000);
 		assertThat(this.replicas.isOverdue(this.now)).isFalse();
@@ -154,7 +155,7 @@ class KnownReplicasTests {
 
 	@Test
 	void startingInstanceAssumesThatAFormerReplicaHasJustLeft() {
-		this.replicas = new KnownReplicas(true, null);
+		this.replicas = unwatched(true);
 		assertThat(after(0)).isEqualTo(1);
 		assertThat(after(2999)).isEqualTo(1);
 		assertThat(after(1)).isZero();
@@ -162,20 +163,20 @@ class KnownReplicasTests {
 
 	@Test
 	void startingInstanceAssumesNoReplicaBesideThoseThatItSees() {
-		this.replicas = new KnownReplicas(true, null);
+		this.replicas = unwatched(true);
 		assertThat(after(0, online("a", 1000))).isEqualTo(1);
 	}
 
 	@Test
 	void startingInstanceAssumesNoReplicaIfThePrimaryHasHadNone() {
-		this.replicas = new KnownReplicas(true, null);
+		this.replicas = unwatched(true);
 		this.replicas.update(info().replace("repl_backlog_active:1", "repl_backlog_active:0"), this.now);
 		assertThat(this.replicas.count(this.now)).isZero();
 	}
 
 	@Test
 	void startingInstanceAssumesAReplicaOfAWatchedPrimaryThatHasNoBacklog() {
-		this.replicas = new KnownReplicas(true, (leftAt) -> false);
+		this.replicas = new KnownReplicas(Server.WATCHED, true, (leftAt) -> false);
 		this.replicas.update(info().replace("repl_backlog_active:1", "repl_backlog_active:0"), this.now);
 		assertThat(after(2999)).isEqualTo(1);
 		assertThat(after(1)).isZero();
@@ -213,6 +214,10 @@ class KnownReplicasTests {
 		}
 		return info + "\r\nmaster_replid:" + this.replicationId + "\r\nmaster_repl_offset:" + this.offset
 				+ "\r\nrepl_backlog_active:1\r\n";
+	}
+
+	private static KnownReplicas unwatched(boolean starting) {
+		return new KnownReplicas(Server.UNWATCHED, starting, (leftAt) -> false);
 	}
 
 	private static String online(String host, long offset) {

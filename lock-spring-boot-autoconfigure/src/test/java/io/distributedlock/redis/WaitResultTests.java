@@ -1,5 +1,6 @@
 package io.distributedlock.redis;
 
+import io.distributedlock.redis.WaitResult.Requirement;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -22,7 +23,8 @@ class WaitResultTests {
 			""")
 	void nextWaitGetsTheTimeThatIsLeft(String name, int asked, long timeout, long confirmed, int needed, long allowed,
 			long elapsed, long retry) {
-		assertThat(new WaitResult(asked, timeout, confirmed, needed).millisToRetry(allowed, elapsed)).isEqualTo(retry);
+		WaitResult result = new WaitResult(asked, timeout, confirmed, needed, Requirement.ALL_REPLICAS);
+		assertThat(result.millisToRetry(allowed, elapsed)).isEqualTo(retry);
 	}
 
 }
