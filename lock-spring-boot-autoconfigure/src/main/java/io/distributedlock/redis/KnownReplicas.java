@@ -25,8 +25,8 @@ import io.distributedlock.redis.internal.Replies;
  * <li>A new primary starts with its own replicas.
  * <li>If a primary is known to have restarted, its replicas have left, as one of them may
  * have been promoted meanwhile.
- * <li>An instance that finds no replica at startup assumes that one has just left, unless
- * the primary is neither watched nor shows that it has had one.
+ * <li>If a primary has no replica at startup, one is assumed to have just left, provided
+ * that the primary is watched or shows that it has had one.
  * </ul>
  */
 final class KnownReplicas {
@@ -156,8 +156,7 @@ final class KnownReplicas {
 			this.targetSince = now;
 		}
 		// A backlog shows that there was a replica, but a restart can remove it. A
-		// watched
-		// primary is meant to have replicas, so it needs no such sign
+		// watched primary is meant to have replicas, so it needs no such sign
 		boolean mayHaveHadReplica = this.server == Server.WATCHED || "1".equals(fields.get("repl_backlog_active"));
 		if (this.starting && count(now) == 0 && mayHaveHadReplica) {
 			this.absentSince.put(UNSEEN, now);
