@@ -42,11 +42,6 @@ import org.jspecify.annotations.Nullable;
 public final class CallerLookup {
 
 	/**
-	 * On a quorum, this owner ID stands for all readers.
-	 */
-	private static final String READERS = "readers@quorum/0:shared#";
-
-	/**
 	 * How long a refused caller may be delayed for a better message.
 	 */
 	private static final Duration PATIENCE = Duration.ofMillis(100);
@@ -141,7 +136,7 @@ public final class CallerLookup {
 	private static Stream<NotedCaller> holdingAs(String owner, List<NotedCaller> callers) {
 		return callers.stream()
 			.filter(NotedCaller::holds)
-			.filter((caller) -> owner.equals(READERS) ? LeaseRequest.permits(caller.owner()) > 1
+			.filter((caller) -> owner.equals(LeaseRequest.READERS) ? LeaseRequest.permits(caller.owner()) > 1
 					: caller.owner().equals(owner));
 	}
 
