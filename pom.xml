@@ -62,10 +62,14 @@
 
 		<checkstyle.version>9.3</checkstyle.version>
 		<error-prone.version>2.42.0</error-prone.version>
+		<jgit.version>7.3.0.202506031305-r</jgit.version>
+		<maven-scm.version>2.2.1</maven-scm.version>
 		<nullaway.version>0.13.8</nullaway.version>
 		<spring-javaformat.version>0.0.47</spring-javaformat.version>
 
 		<build-helper-maven-plugin.version>3.6.2</build-helper-maven-plugin.version>
+		<!-- Later versions need a later Maven than 3.8 -->
+		<buildnumber-maven-plugin.version>3.3.1</buildnumber-maven-plugin.version>
 		<central-publishing-maven-plugin.version>0.12.0</central-publishing-maven-plugin.version>
 		<cyclonedx-maven-plugin.version>2.9.3</cyclonedx-maven-plugin.version>
 		<flatten-maven-plugin.version>1.8.0</flatten-maven-plugin.version>

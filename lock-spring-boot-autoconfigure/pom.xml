@@ -352,8 +352,12 @@
 					<archive>
 						<manifestEntries>
 							<Automatic-Module-Name>lock.spring.boot.autoconfigure</Automatic-Module-Name>
+							<!-- For LockStartupLog. It is empty unless the profile "commit" or .ci/release sets it -->
+							<Lock-Starter-Commit>${build.commit}</Lock-Starter-Commit>
 						</manifestEntries>
 					</archive>
+					<!-- A commit that changes no class would otherwise keep the jar that names the previous one -->
+					<forceCreation>true</forceCreation>
 				</configuration>
 			</plugin>
 			<plugin>
@@ -397,6 +401,56 @@
 	</build>
 
 	<profiles>
+		<profile>
+			<!-- Only with the project's own history: the plugin would otherwise take the commit of any repository around the sources -->
+			<id>commit</id>
+			<activation>
+				<file>
+					<exists>${basedir}/../.git</exists>
+				</file>
+			</activation>
+			<build>
+				<plugins>
+					<plugin>
+						<!-- Not git-commit-id-maven-plugin, which in a worktree names the commit of the main checkout -->
+						<groupId>org.codehaus.mojo</groupId>
+						<artifactId>buildnumber-maven-plugin</artifactId>
+						<version>${buildnumber-maven-plugin.version}</version>
+						<dependencies>
+							<dependency>
+								<!-- So that the build needs no git program -->
+								<groupId>org.apache.maven.scm</groupId>
+								<artifactId>maven-scm-provider-jgit</artifactId>
+								<version>${maven-scm.version}</version>
+							</dependency>
+							<dependency>
+								<!-- Versions before 7 cannot read a worktree -->
+								<groupId>org.eclipse.jgit</groupId>
+								<artifactId>org.eclipse.jgit</artifactId>
+								<version>${jgit.version}</version>
+							</dependency>
+						</dependencies>
+						<executions>
+							<execution>
+								<!-- It also asks the git program for the branch, and warns if there is none, so .mvn/jvm.config silences it -->
+								<phase>prepare-package</phase>
+								<goals>
+									<goal>create</goal>
+								</goals>
+								<configuration>
+									<buildNumberPropertyName>build.commit</buildNumberPropertyName>
+									<providerImplementations>
+										<git>jgit</git>
+									</providerImplementations>
+									<revisionOnScmFailure>unknown</revisionOnScmFailure>
+									<scmDirectory>${project.basedir}/..</scmDirectory>
+								</configuration>
+							</execution>
+						</executions>
+					</plugin>
+				</plugins>
+			</build>
+		</profile>
 		<profile>
 			<!-- Only Spring Boot 3 has Undertow. .ci/spring-boot activates this for it -->
 			<id>undertow</id>
