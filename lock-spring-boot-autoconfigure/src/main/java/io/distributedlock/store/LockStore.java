@@ -54,6 +54,18 @@ import org.jspecify.annotations.Nullable;
  * A store with a blocking client therefore runs its operations on its own threads,
  * sequentially for each key. For example, it has several executors with one thread each,
  * and the hash of the key selects the executor.
+ * <p>
+ * A decorator of another store must forward all methods, including those with a default.
+ * That also goes for three internal methods that this documentation hides, because their
+ * defaults skip a safeguard of the Redis stores:
+ * <ul>
+ * <li>Without {@code awaitReplicas}, the extension of a lock token does not wait for
+ * replicas, and can be lost in a failover.
+ * <li>Without {@code alignFencingTokens}, the fencing tokens of a lock with a former key
+ * can fall.
+ * <li>Without {@code keepAfterUse}, a late request can shorten the lease of the next use
+ * of a lock token.
+ * </ul>
  *
  * @since 0.1.0
  */
