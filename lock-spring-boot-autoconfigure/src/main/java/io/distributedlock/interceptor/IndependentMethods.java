@@ -5,15 +5,16 @@ import java.lang.reflect.Method;
 import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.Advisor;
+
 /**
- * Knows which locked methods suspend the transaction of their caller. Only an application
- * with transactions has such a bean.
+ * Knows which locked methods suspend the transaction of their caller, and which advisors
+ * begin one. Only an application with transactions has such a bean.
  *
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-@FunctionalInterface
 public interface IndependentMethods {
 
 	/**
@@ -24,5 +25,15 @@ public interface IndependentMethods {
 	 * @return false if it may run in the transaction of its caller
 	 */
 	boolean isIndependent(Method method, @Nullable Class<?> targetClass);
+
+	/**
+	 * Return whether an advisor begins a transaction for a method whose caller has none.
+	 * @param advisor an advisor of the method's bean
+	 * @param method the method
+	 * @param targetClass the class of its bean
+	 * @param writing whether to ignore a read-only transaction
+	 * @return false if it begins none, or is not one of Spring's transaction advisors
+	 */
+	boolean begins(Advisor advisor, Method method, Class<?> targetClass, boolean writing);
 
 }

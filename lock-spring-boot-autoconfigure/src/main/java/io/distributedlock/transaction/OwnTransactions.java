@@ -5,14 +5,18 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.interceptor.AdviceChain;
 import io.distributedlock.interceptor.IndependentMethods;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.Advisor;
+import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -84,7 +88,7 @@ public final class OwnTransactions implements IndependentMethods, AopInfrastruct
 	 */
 	@Nullable String transactionName(MethodInvocation invocation) {
 		Object target = invocation.getThis();
-		TransactionDefinition own = (target != null) ? begunBy(invocation.getMethod(), target.getClass()) : null;
+		TransactionDefinition own = begunBy(invocation);
 		if (own == null || target == null) {
 			return null;
 		}
@@ -99,7 +103,42 @@ public final class OwnTransactions implements IndependentMethods, AopInfrastruct
 	 * @return its definition, or null if the method never begins one
 	 */
 	public @Nullable TransactionDefinition begunBy(Method method, Class<?> targetClass) {
-		TransactionDefinition own = definition(method, targetClass);
+		return ifBegun(definition(method, targetClass));
+	}
+
+	/**
+	 * Return the transaction that a call begins if its caller has none. If the method
+	 * declares none, an advisor inside the lock may still begin one, because it has a
+	 * pointcut and attributes of its own.
+	 */
+	@Nullable TransactionDefinition begunBy(MethodInvocation invocation) {
+		TransactionDefinition declared = definition(invocation);
+		Object target = invocation.getThis();
+		if (declared != null || target == null || !(invocation instanceof ProxyMethodInvocation call)) {
+			return ifBegun(declared);
+		}
+		for (Advisor advisor : AdviceChain.of(call.getProxy()).inside()) {
+			TransactionDefinition own = begunBy(advisor, call.getMethod(), AopUtils.getTargetClass(target));
+			if (own != null) {
+				return own;
+			}
+		}
+		return null;
+	}
+
+	@Override
+	public boolean begins(Advisor advisor, Method method, Class<?> targetClass, boolean writing) {
+		TransactionDefinition own = begunBy(advisor, method, targetClass);
+		return own != null && !(writing && own.isReadOnly());
+	}
+
+	private static @Nullable TransactionDefinition begunBy(Advisor advisor, Method method, Class<?> targetClass) {
+		TransactionAttributeSource source = (advisor.getAdvice() instanceof TransactionInterceptor advice
+				&& AdviceChain.applies(advisor, method, targetClass)) ? advice.getTransactionAttributeSource() : null;
+		return (source != null) ? ifBegun(source.getTransactionAttribute(method, targetClass)) : null;
+	}
+
+	private static @Nullable TransactionDefinition ifBegun(@Nullable TransactionDefinition own) {
 		return (own != null && (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRED
 				|| own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
 				|| own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_NESTED)) ? own : null;

@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
@@ -39,7 +40,7 @@ final class StaleReadCheck {
 			StaleReadCheck.class.getClassLoader());
 
 	private static final String TRANSACTION_REMEDY = "Begin the transaction inside the lock: "
-			+ "put the lock on the outermost method that has @Transactional.";
+			+ "put the lock on the outermost method that has @Transactional. " + LockAdvisor.IF_ALREADY_OUTERMOST;
 
 	private static final String SNAPSHOT = "the caller has a transaction in which each read returns the data as of the "
 			+ "first read, without the changes of the last holder. " + TRANSACTION_REMEDY;

@@ -26,7 +26,7 @@ final class ThreadCommits {
 	private final OnceCall call;
 
 	/**
-	 * The name of the transaction that the method declares, if it can begin one.
+	 * The name of the method's own transaction, if it can begin one.
 	 */
 	private final @Nullable String ownName;
 
@@ -40,9 +40,9 @@ final class ThreadCommits {
 	private @Nullable TransactionExecution own;
 
 	private ThreadCommits(MethodInvocation invocation, OnceCall call, OwnTransactions transactions) {
-		TransactionDefinition definition = transactions.definition(invocation);
+		TransactionDefinition definition = transactions.begunBy(invocation);
 		this.call = call;
-		this.ownName = transactions.transactionName(invocation);
+		this.ownName = (definition != null) ? transactions.transactionName(invocation) : null;
 		this.requiresNew = definition != null
 				&& definition.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
 		this.joined = TransactionLocks.isOpen() && !transactions.isIndependent(invocation);

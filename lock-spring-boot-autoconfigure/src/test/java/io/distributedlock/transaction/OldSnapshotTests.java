@@ -43,7 +43,8 @@ class OldSnapshotTests extends AbstractJpaTests {
 
 	@Test
 	void guardChecksAnEntityThatTheLockedCodeHasReadItself() {
-		assertConflictIn(() -> inLock(() -> basket().total--)).withMessageContainingAll("would undo", "READ COMMITTED");
+		assertConflictIn(() -> inLock(() -> basket().total--)).withMessageContainingAll("would undo", "READ COMMITTED",
+				"advisor-order");
 	}
 
 	@Test

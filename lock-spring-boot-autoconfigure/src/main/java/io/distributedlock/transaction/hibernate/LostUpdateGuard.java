@@ -3,6 +3,7 @@ package io.distributedlock.transaction.hibernate;
 import java.util.List;
 import java.util.Optional;
 
+import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.transaction.hibernate.UnconfirmedReload.Finding;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -184,7 +185,7 @@ final class LostUpdateGuard {
 	private static StaleEntityException lostUpdate(TrackedEntity entity, LockedCall call) {
 		String remedy = call.hasSnapshot()
 				? "Begin the transaction inside the lock, by locking the outermost method that has @Transactional, "
-						+ "or use READ COMMITTED. Read the entity inside the lock."
+						+ "or use READ COMMITTED. Read the entity inside the lock. " + LockAdvisor.IF_ALREADY_OUTERMOST
 				: "Read it again inside the lock, by its id (find, findById), before you change it.";
 		return new StaleEntityException(entity,
 				"was changed inside lock %s, but its data is from before the lock, and the write would undo another writer's change. %s%s"
