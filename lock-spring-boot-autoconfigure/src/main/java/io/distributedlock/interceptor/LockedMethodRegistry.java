@@ -187,6 +187,13 @@ final class LockedMethodRegistry extends StaticMethodMatcherPointcut {
 				else if (locked.isPresent() && !locked.get().isForOneCaller() && JobDefinition.isScheduled(method)) {
 					warnings.add(notForOneCaller(TargetMethod.of(method, userClass).method(), locked.get()));
 				}
+				else if (locked.isPresent() && !locked.get().isDisabled()
+						&& ResultReader.returnsStreamObserver(TargetMethod.of(method, userClass))) {
+					warnings
+						.add(("%s does its work WITHOUT its lock, because it returns a StreamObserver, which gRPC calls "
+								+ "after the release. Move the lock to a method of another bean, and let the observer call that.")
+							.formatted(LockedMethod.describe(TargetMethod.of(method, userClass).method())));
+				}
 			}
 			catch (InvalidLockDefinitionException ex) {
 				problems.add(ex);

@@ -141,17 +141,28 @@ final class ResultReader {
 	}
 
 	private static boolean isPublisher(Class<?> type) {
-		return adapter(type) != null || hasNameOfPublisher(type);
+		return adapter(type) != null || isNamed(type, PUBLISHERS);
 	}
 
 	private static @Nullable ReactiveAdapter adapter(Class<?> type) {
 		return ReactiveAdapterRegistry.getSharedInstance().getAdapter(type);
 	}
 
-	private static boolean hasNameOfPublisher(@Nullable Class<?> type) {
-		return type != null && (PUBLISHERS.contains(type.getName())
-				|| Arrays.stream(type.getInterfaces()).anyMatch(ResultReader::hasNameOfPublisher)
-				|| hasNameOfPublisher(type.getSuperclass()));
+	/**
+	 * Return whether a method returns the observer of a gRPC stream. That result is late,
+	 * but it is not refused, because such applications have always started.
+	 */
+	static boolean returnsStreamObserver(TargetMethod method) {
+		return isNamed(method.returnType(), Set.of("io.grpc.stub.StreamObserver"));
+	}
+
+	/**
+	 * Return whether a type or one of its supertypes has one of the names.
+	 */
+	private static boolean isNamed(@Nullable Class<?> type, Set<String> names) {
+		return type != null && (names.contains(type.getName())
+				|| Arrays.stream(type.getInterfaces()).anyMatch((each) -> isNamed(each, names))
+				|| isNamed(type.getSuperclass(), names));
 	}
 
 	private static ReactiveAdapter checkedAdapter(Class<?> type, AttributeReader reader) {

@@ -1,0 +1,54 @@
+package io.distributedlock.interceptor;
+
+import io.distributedlock.DistributedLock;
+import net.bytebuddy.ByteBuddy;
+import net.bytebuddy.description.annotation.AnnotationDescription;
+import net.bytebuddy.description.modifier.Visibility;
+import net.bytebuddy.implementation.StubMethod;
+import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Tests the warning about a locked gRPC method that receives a stream. The library knows
+ * gRPC's observer only by its name, so an empty interface stands in for it.
+ */
+class GrpcStreamsTests {
+
+	private static final Class<?> OBSERVER = new ByteBuddy().makeInterface()
+		.name("io.grpc.stub.StreamObserver")
+		.make()
+		.load(GrpcStreamsTests.class.getClassLoader())
+		.getLoaded();
+
+	@Test
+	void warnsOfAMethodThatReturnsAnObserver() {
+		assertThat(StartupWarnings.of(serviceThatReturns(OBSERVER)))
+			.containsOnlyOnce("Bank.upload(StreamObserver) does its work WITHOUT its lock");
+	}
+
+	@Test
+	void warnsOfASubtypeOfTheObserver() {
+		Class<?> subtype = new ByteBuddy().makeInterface(OBSERVER).make().load(OBSERVER.getClassLoader()).getLoaded();
+		assertThat(StartupWarnings.of(serviceThatReturns(subtype))).contains("returns a StreamObserver");
+	}
+
+	@Test
+	void methodThatOnlyAnswersThroughAnObserverIsFine() {
+		assertThat(StartupWarnings.of(serviceThatReturns(void.class))).doesNotContain("StreamObserver");
+	}
+
+	private static Class<?> serviceThatReturns(Class<?> result) {
+		return new ByteBuddy().subclass(Object.class)
+			.name("com.example.Bank")
+			.defineMethod("upload", result, Visibility.PUBLIC)
+			.withParameters(OBSERVER)
+			.intercept(StubMethod.INSTANCE)
+			.annotateMethod(
+					AnnotationDescription.Builder.ofType(DistributedLock.class).define("name", "import").build())
+			.make()
+			.load((result.isInterface() ? result : OBSERVER).getClassLoader())
+			.getLoaded();
+	}
+
+}
