@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -21,7 +20,6 @@ import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.Advisor;
-import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.SpringProxy;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -31,8 +29,6 @@ import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.core.annotation.MergedAnnotations;
-import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.core.log.LogMessage;
 import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
@@ -42,8 +38,8 @@ import org.springframework.util.ReflectionUtils;
  * Checks all beans before the application takes its first call. The proxy creator has
  * checked the annotations of the beans that already exist. This class checks those that
  * are created later. It also refuses beans that have annotations but no proxy. It warns
- * of settings for unknown lock names, and of mistakes such as {@link SelfInvocations} and
- * {@link UnnamedLocks}.
+ * of settings for unknown lock names, and of mistakes such as {@link SelfInvocations},
+ * {@link UnnamedLocks} and {@link MisplacedAdvice}.
  * <p>
  * Beans that do not exist yet are checked by their declared types, and the jobs of Quartz
  * by the classes in their {@code JobDetail} beans. Internal: the auto-configuration
@@ -100,6 +96,7 @@ public final class LockedBeansVerifier
 	@Override
 	public void afterSingletonsInstantiated() {
 		this.advisors.get().forEach(this::verify);
+		MisplacedAdvice.watch(this.beanFactory);
 	}
 
 	private void verify(LockAdvisor advisor) {
@@ -109,7 +106,7 @@ public final class LockedBeansVerifier
 		for (String name : this.beanFactory.getBeanDefinitionNames()) {
 			Class<?> type = typeOf(name);
 			if (type != null && hasLocks(type, advisor.methods())) {
-				verifyProxy(name, advisor, problems);
+				verifyProxy(name, problems);
 				LockedBean bean = lockedBean(name, ClassUtils.getUserClass(type), advisor.methods());
 				beans.putIfAbsent(bean.type(), bean);
 			}
@@ -192,7 +189,7 @@ public final class LockedBeansVerifier
 		return created ? this.beanFactory.getSingleton(name) : null;
 	}
 
-	private void verifyProxy(String name, LockAdvisor advisor, List<InvalidLockDefinitionException> problems) {
+	private void verifyProxy(String name, List<InvalidLockDefinitionException> problems) {
 		Object bean = createdBean(name);
 		if (bean == null) {
 			warnIfCreatedEarly(name);
@@ -213,9 +210,6 @@ public final class LockedBeansVerifier
 		else if (AopUtils.isJdkDynamicProxy(bean)) {
 			verifyInterfaces(name, bean, userClass, problems);
 		}
-		if (bean instanceof Advised advised && advisor.getOrder() == LockAdvisor.DEFAULT_ORDER) {
-			warnOfRetriesInside(advised, userClass, advisor);
-		}
 	}
 
 	/**
@@ -234,41 +228,6 @@ public final class LockedBeansVerifier
 	private String dependentsOf(String name) {
 		String[] dependents = this.beanFactory.getDependentBeans(name);
 		return (dependents.length > 0) ? " It was first injected into '%s'.".formatted(dependents[0]) : "";
-	}
-
-	/**
-	 * Warn of retries that do not ask for the lock again. The retries of Spring, Spring
-	 * Retry and Resilience4j do ask again, unless their order puts them inside the lock.
-	 */
-	private static void warnOfRetriesInside(Advised proxy, Class<?> userClass, LockAdvisor lock) {
-		Stream.of(proxy.getAdvisors())
-			.dropWhile((each) -> each != lock)
-			.filter((each) -> each instanceof PointcutAdvisor && isRetry(each))
-			.forEach((each) -> Stream.of(ReflectionUtils.getUniqueDeclaredMethods(userClass))
-				.filter((method) -> lock.methods().find(method, userClass) != null && isRetried(method, userClass)
-						&& ((PointcutAdvisor) each).getPointcut().getMethodMatcher().matches(method, userClass))
-				.forEach((method) -> logger.warn(
-						("%s is tried again inside its lock: a call with a busy lock is not repeated, and the lock is "
-								+ "held between the attempts. To take the lock for each attempt, write "
-								+ "@EnableRetry(order = Ordered.LOWEST_PRECEDENCE - 10), or give the retries an order "
-								+ "below 'distributed-lock.advisor-order' (%d). Exclude DuplicateCallException and "
-								+ "LockLostException from the retries, because they would repeat work that is done.")
-							.formatted(LockedMethod.describe(method), lock.getOrder()))));
-	}
-
-	/**
-	 * Return whether a method or its class has an annotation for retries. The pointcut of
-	 * Spring Retry is no proof, as it matches all methods of a class that has one such
-	 * method.
-	 */
-	private static boolean isRetried(Method method, Class<?> userClass) {
-		return Stream.of(method, userClass)
-			.flatMap((element) -> MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY).stream())
-			.anyMatch((annotation) -> annotation.getType().getSimpleName().contains("Retry"));
-	}
-
-	private static boolean isRetry(Advisor advisor) {
-		return (advisor.getClass().getName() + advisor).toLowerCase(Locale.ROOT).contains("retry");
 	}
 
 	private static boolean isLocked(Object bean) {
