@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * <p>
  * A renewed lease is restored on the nodes that lack it, so that it survives when all
  * nodes restart one after another. That includes nodes in quarantine, whose replies do
- * not count. No rival asks them for a vote, so none can be in the way.
+ * not count. Rivals normally do not ask them for a vote, and so are not in the way.
  * <p>
  * If the lock of a lock token follows its use key, only nodes that renew both count for
  * it. On any other node, the end of an earlier use may still shorten the lock.
@@ -127,11 +127,24 @@ final class Renewal extends Ballot<List<Boolean>> {
 		if (owner != null && token != null) {
 			voter.run(quorum().scripts().restore(lease, token), owner).thenAccept((restored) -> {
 				if (restored == 0 && System.nanoTime() - this.startedAt < lease.ttl().toNanos() / 3) {
-					voter.repeatIfRoom(() -> restore(voter, lease), quorum().timer(),
+					voter.repeatIfRoom(() -> restoreIfMissing(voter, lease, owner), quorum().timer(),
 							ThreadLocalRandom.current().nextLong(RESTORE_PAUSE, 2 * RESTORE_PAUSE));
 				}
 			});
 		}
+	}
+
+	/**
+	 * Ask the node first, because it also refuses a restore if an overlapping renewal has
+	 * put the lease back.
+	 */
+	private void restoreIfMissing(NodeConnection voter, LeaseRequest lease, QuorumOwner owner) {
+		voter.run(quorum().scripts().renew(List.of(lease), quorum().owners()::grantedToken), owner)
+			.thenAccept((held) -> {
+				if (!held.get(0)) {
+					restore(voter, lease);
+				}
+			});
 	}
 
 }
