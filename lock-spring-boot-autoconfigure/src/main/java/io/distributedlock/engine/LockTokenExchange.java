@@ -220,7 +220,8 @@ final class LockTokenExchange {
 		TokenOwner owner = ownerOf(this.requests.inspect(key, retries), token);
 		LockSpec spec = KeySpellings.add(wanted.withMinHold(null),
 				owner.formerKeys().stream().filter((other) -> !other.equals(key)).toList());
-		Duration ttl = QueueKey.of(spec, this.services.settings()).ttl();
+		QueueKey options = QueueKey.of(spec, this.services.settings());
+		Duration ttl = options.ttl();
 		LeaseRequest request = useKey.take(key, owner, ttl);
 		try {
 			// Read the lock again, because another use may have extended the token before
@@ -233,8 +234,8 @@ final class LockTokenExchange {
 			if (!this.requests.renew(List.of(request), 0, retries)) {
 				throw invalid(key);
 			}
-			if (retries.haveBegun() && UnusedLeases.isSpent(this.clock.nanoTime() - sentAt, ttl.toNanos())) {
-				throw TokenRequests.unavailable(key, "the late replies of the store have used up too much of the 'ttl'",
+			if (retries.haveBegun() && isSpent(options, this.clock.nanoTime() - sentAt)) {
+				throw TokenRequests.unavailable(key, "the late replies of the store have used up too much of the lease",
 						null);
 			}
 			return this.waits.adopt(spec, request, owner.fencingToken(), retries.startedAt(), sentAt);
@@ -243,6 +244,15 @@ final class LockTokenExchange {
 			this.releases.release(request);
 			throw ex;
 		}
+	}
+
+	/**
+	 * Return whether too much of a new lease has passed. One that is renewed without a
+	 * limit only needs time for its first renewal.
+	 */
+	private static boolean isSpent(QueueKey options, long passed) {
+		Duration limit = options.limit();
+		return passed > options.ttl().toNanos() / 2 || (limit != null && UnusedLeases.isSpent(passed, limit.toNanos()));
 	}
 
 	void extend(LockSpec wanted, LockToken token, Duration ttl) {

@@ -153,7 +153,8 @@ public final class Retries {
 			outcome.completeExceptionally(reason);
 			return;
 		}
-		Futures.attempt(step).whenComplete((result, thrown) -> {
+		CompletionStage<Void> attempt = Futures.attempt(step);
+		attempt.whenComplete((result, thrown) -> {
 			if (thrown == null) {
 				outcome.complete(null);
 			}

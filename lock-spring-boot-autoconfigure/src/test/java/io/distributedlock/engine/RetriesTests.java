@@ -423,6 +423,20 @@ class RetriesTests {
 		assertThat(this.locks.execute(spec, token, LockLease::remainingValidity)).isGreaterThan(Duration.ofSeconds(9));
 	}
 
+	@ParameterizedTest
+	@CsvSource({ "2, 2", "6, 3" })
+	void useWithoutALimitNeedsOnlyHalfOfItsTtlAfterASlowRetry(int seconds, int attempts) {
+		LockToken token = token(SPEC);
+		AtomicInteger useKeys = new AtomicInteger();
+		this.requests.follow((request) -> switch (request.method()) {
+			case "acquire" -> (useKeys.incrementAndGet() == 1) ? Fault.REQUEST_LOST : Fault.NONE;
+			case "inspect" -> after(Duration.ofSeconds((useKeys.get() == 2) ? seconds : 0), Fault.NONE);
+			default -> Fault.NONE;
+		});
+		this.locks.execute(SPEC.withTtl(Duration.ofSeconds(10)), token, LockLease::key);
+		assertThat(useKeys).hasValue(attempts);
+	}
+
 	@Test
 	void useDoesNotBeginIfTheStoreHasLostTheTokenWithTheFailedRequest() {
 		Runnable use = prepare(Call.USE, SPEC);
