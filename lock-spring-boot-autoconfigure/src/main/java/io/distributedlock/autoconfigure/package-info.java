@@ -23,15 +23,16 @@
  * <li><b>Work around a lock:</b> {@code LockTransactionConfiguration} for transactions,
  * {@code LockCacheConfiguration} for cache writes, {@code LockTasksConfiguration} for the
  * ends of requests and tasks, and {@code LockWebConfiguration} for the HTTP status.
- * <li><b>Its own beans:</b> the {@code LockSettings}, the event publisher, the thread
- * guard, {@code LockStartupLog}, {@code LockShutdown}, and the {@code LockTemplate} of
- * any other store. A template gets all {@code LockListener} beans.
+ * <li><b>The core's own beans:</b> the {@code LockSettings}, the event publisher, the
+ * thread guard, {@code LockStartupLog}, {@code LockShutdown}, and the
+ * {@code LockTemplate} of any other store. A template gets all {@code LockListener}
+ * beans.
  * </ol>
  * <p>
  * <b>Spring creates them in another order.</b> Post-processors and advisors come before
  * the application's beans. They are defined in static methods or in an
  * {@code EarlyConfiguration}, and look up the template only when they need it. The store
- * and the settings are lazy, so only a template creates them. At a shutdown,
+ * and the settings are lazy, so they are created on first use. At a shutdown,
  * {@code RetriedJobsWait} waits for jobs with {@code retryFor}, and {@code LockShutdown}
  * keeps the locks working while other beans are destroyed.
  * <p>
@@ -54,7 +55,8 @@
  * itself, so {@code PropertyWarnings} does not report it as unknown.
  * <li>Check its range with {@code PropertyCheck} in the method that creates the bean, and
  * pass on the value. An early bean must not ask for the bean of the properties, so it
- * uses {@code PropertyValues.binder}. Conditions go into {@code PropertyCondition}.
+ * uses {@code PropertyValues.binder}. Simple conditions go into
+ * {@code PropertyCondition}.
  * <li>Add it to {@code docs/properties.md} or {@code docs/redlock.md}, its accessors to
  * {@code api.txt}, and its default to {@code DistributedLockPropertiesTests}.
  * </ol>

@@ -17,21 +17,22 @@
  * <li><b>Confirm.</b> If replicas are required, a grant waits for them, as told below.
  * </ol>
  * <p>
- * {@code LeaseRenewer}, {@code RedisNotes} and {@code RedisJobRecords} bypass that queue.
- * In a Cluster, {@code ClusterSlots} splits a request about many locks by slot, and
- * {@code MovingSlot} takes over while a slot migrates.
+ * {@code RedisNotes}, {@code RedisJobRecords} and, for exclusive locks, the
+ * {@code LeaseRenewer} bypass that queue. In a Cluster, {@code ClusterSlots} splits a
+ * request about many locks by slot, and {@code MovingSlot} takes over while a slot
+ * migrates.
  * <p>
  * <b>Connections.</b> At startup, {@code SessionWiring} creates a {@code RedisSession},
  * which owns all connections until the store stops. The {@code LockConnectionFactory}
- * makes them, with settings derived from the application's. All commands share one
- * {@code LockConnection}. The {@code HintSubscription} opens another when it is first
- * needed, and {@code HintCheck} verifies that it listens on the server that has the
- * locks.
+ * makes them, with settings derived from the application's. The store's commands share
+ * one {@code LockConnection}. The {@code HintSubscription} opens another when it is first
+ * needed. Outside a Cluster, {@code HintCheck} verifies that it listens on the server
+ * that has the locks.
  * <p>
  * Lettuce restores a connection that breaks, or that {@code SilenceHandler} closes for
  * lack of a reply. The {@code LockConnection} replaces one that leads to the wrong
  * server: after {@code READONLY}, a change of the primary, or {@code RedirectionLoops}.
- * The callbacks in {@code SessionWiring} then fail the calls under way, renew the other
+ * The callbacks in {@code SessionWiring} then fail the calls under way, reopen the other
  * connections, and have the engine check all its leases.
  * <p>
  * <b>The primary</b> is found in one of three ways:

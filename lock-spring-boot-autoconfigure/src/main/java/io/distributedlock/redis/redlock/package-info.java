@@ -27,9 +27,9 @@
  * {@code QuorumOwnerRegistry} keeps telling the nodes that this instance is alive.
  * <li><b>Renew.</b> A {@code Renewal} extends a batch of leases on all nodes, and a
  * majority decides for each lease.
- * <li><b>Release.</b> A {@code Release} goes to all nodes, and waits for a majority. A
- * node that misses it keeps a {@code Leftover}, which its {@code Node} removes when it is
- * back, unless the longest possible {@code ttl} has passed.
+ * <li><b>Release.</b> A {@code Release} goes to all nodes, and waits for a majority. If a
+ * server misses it, its {@code Node} keeps a {@code Leftover}, and repeats the release
+ * when the server is back, unless the longest possible {@code ttl} has passed.
  * </ol>
  * <p>
  * <b>Connections.</b> A {@code Node} connects to its server, and checks it before it may
@@ -39,15 +39,16 @@
  * a {@code QuorumOwner} that has ended sends no more.
  * <p>
  * <b>Quarantine.</b> A restarted server may have forgotten its votes, so it gives none
- * until they would have expired. {@code Quarantine} computes that time from the server's
- * uptime, limited by what this JVM has seen. The {@code run_id} reveals a replaced
- * server, and lets the {@code RestartGuard} notice a restart behind a proxy.
+ * until they would have expired, unless all nodes persist every write. {@code Quarantine}
+ * computes that time from the server's uptime, limited by what this JVM has seen. The
+ * {@code run_id} reveals a replaced server, and lets the {@code RestartGuard} notice a
+ * restart behind a proxy.
  * <p>
  * <b>Restore.</b> The {@code Renewal} puts each renewed lease on the nodes that lack it,
  * so that a lock survives a rolling restart. It already does so during a quarantine, when
- * no rival asks the node. On a node that votes, a rival can be in the way for a moment.
- * The restore is then repeated until the next renewal is due, for a limited number of
- * leases at a time.
+ * rivals normally do not ask the node. On a node that votes, a rival can be in the way
+ * for a moment. The restore is then repeated until the next renewal is due, for a limited
+ * number of leases at a time.
  * <p>
  * <b>Other requests.</b> An {@code Inspection} names the owner that has a majority, and
  * looks again if the nodes that are away could decide that. {@code LockTokenExpiry} reads
