@@ -88,10 +88,6 @@ public final class PrintableLog {
 			.collect(Collectors.joining()));
 	}
 
-	public void error(String message) {
-		this.log.error(printable(message));
-	}
-
 	public void error(String message, @Nullable Throwable cause) {
 		this.log.error(printable(message), cause);
 	}

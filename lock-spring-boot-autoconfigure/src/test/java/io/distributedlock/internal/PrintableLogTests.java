@@ -39,9 +39,8 @@ class PrintableLogTests {
 		logger.warn(KEY);
 		logger.warn(KEY, cause);
 		logger.warnWithStack(KEY, null);
-		logger.error(KEY);
 		logger.error(KEY, cause);
-		assertThat(written).hasSize(14).containsOnly("acme??ERROR forged", cause);
+		assertThat(written).hasSize(13).containsOnly("acme??ERROR forged", cause);
 	}
 
 	@Test
