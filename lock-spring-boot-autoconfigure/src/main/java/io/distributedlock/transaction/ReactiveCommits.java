@@ -38,7 +38,29 @@ abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
 	 * nested transactions, and ignores their ends.
 	 */
 	static TransactionSynchronization inside(OnceCall call) {
-		return new Inside(call);
+		AtomicInteger suspended = new AtomicInteger();
+		return new ReactiveCommits() {
+
+			@Override
+			public Mono<Void> suspend() {
+				return Mono.fromRunnable(suspended::incrementAndGet);
+			}
+
+			@Override
+			public Mono<Void> resume() {
+				return Mono.fromRunnable(suspended::decrementAndGet);
+			}
+
+			@Override
+			Mono<Void> completed(boolean committed) {
+				return Mono.fromRunnable(() -> {
+					if (suspended.get() == 0) {
+						call.ownCompleted(committed);
+					}
+				});
+			}
+
+		};
 	}
 
 	abstract Mono<Void> completed(boolean committed);
@@ -56,37 +78,6 @@ abstract class ReactiveCommits implements TransactionSynchronization, Ordered {
 	@Override
 	public int getOrder() {
 		return Ordered.HIGHEST_PRECEDENCE;
-	}
-
-	private static final class Inside extends ReactiveCommits {
-
-		private final AtomicInteger suspended = new AtomicInteger();
-
-		private final OnceCall call;
-
-		Inside(OnceCall call) {
-			this.call = call;
-		}
-
-		@Override
-		public Mono<Void> suspend() {
-			return Mono.fromRunnable(this.suspended::incrementAndGet);
-		}
-
-		@Override
-		public Mono<Void> resume() {
-			return Mono.fromRunnable(this.suspended::decrementAndGet);
-		}
-
-		@Override
-		Mono<Void> completed(boolean committed) {
-			return Mono.fromRunnable(() -> {
-				if (this.suspended.get() == 0) {
-					this.call.ownCompleted(committed);
-				}
-			});
-		}
-
 	}
 
 }
