@@ -172,12 +172,7 @@ final class TaskRegistry {
 			.stream()
 			.flatMap((alike) -> alike.stream().filter((task) -> alike.size() == 1 || !task.isWaiting()))
 			.filter((task) -> task.code().isEnteredAt(entry))
-			.<Firing>mapMulti((task, found) -> {
-				Firing firing = task.firing(stack.isHandedOver());
-				if (firing != null) {
-					found.accept(firing);
-				}
-			})
+			.flatMap((task) -> Stream.ofNullable(task.firing(stack.isHandedOver())))
 			.toList();
 		boolean certain = firings.size() == 1 || (!firings.isEmpty() && firings.stream()
 			.allMatch((each) -> each.kind() == Kind.CRON && Objects.equals(each.dueTime(), firings.get(0).dueTime())));
