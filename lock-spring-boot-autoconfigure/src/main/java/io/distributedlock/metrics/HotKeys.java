@@ -1,6 +1,7 @@
 package io.distributedlock.metrics;
 
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -83,7 +84,8 @@ public final class HotKeys implements LockListener, AopInfrastructureBean {
 		if (entry == null) {
 			entry = new Watched(name);
 			if (this.watched.size() >= CAPACITY) {
-				Map.Entry<String, Watched> least = least();
+				Map.Entry<String, Watched> least = Collections.min(this.watched.entrySet(),
+						Comparator.comparingDouble((each) -> each.getValue().waited));
 				this.watched.remove(least.getKey());
 				entry.error = least.getValue().waited;
 				entry.waited = entry.error;
@@ -92,13 +94,6 @@ public final class HotKeys implements LockListener, AopInfrastructureBean {
 		}
 		entry.waited += waited.toNanos();
 		entry.waits++;
-	}
-
-	private Map.Entry<String, Watched> least() {
-		return this.watched.entrySet()
-			.stream()
-			.min(Comparator.comparingDouble((entry) -> entry.getValue().waited))
-			.orElseThrow();
 	}
 
 	private void decay() {
