@@ -57,12 +57,7 @@ public final class FormerKeyOwnerIds {
 	 * half a character would come back from UTF-8 as another key.
 	 */
 	private static boolean hasSurrogate(String key) {
-		for (int i = 0; i < key.length(); i++) {
-			if (Character.isSurrogate(key.charAt(i))) {
-				return true;
-			}
-		}
-		return false;
+		return key.chars().anyMatch((each) -> Character.isSurrogate((char) each));
 	}
 
 	static String forFormerKey(String owner, int round, int index) {
