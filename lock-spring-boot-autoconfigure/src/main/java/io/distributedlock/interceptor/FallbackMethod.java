@@ -92,8 +92,7 @@ record FallbackMethod(Method method, boolean takesReason) implements LockDefinit
 	private void checkExceptions(TargetMethod locked, AttributeReader reader) {
 		for (Class<?> thrown : this.method.getExceptionTypes()) {
 			boolean allowed = RuntimeException.class.isAssignableFrom(thrown) || Error.class.isAssignableFrom(thrown)
-					|| Arrays.stream(locked.method().getExceptionTypes())
-						.anyMatch((declared) -> declared.isAssignableFrom(thrown));
+					|| ReflectionUtils.declaresException(locked.method(), thrown);
 			if (!allowed) {
 				throw reader.invalid(
 						"Its fallback '%s' throws %s, which the method does not declare."
