@@ -15,8 +15,6 @@ import org.springframework.boot.convert.DurationStyle;
  */
 final class PropertyCheck {
 
-	private static final String PREFIX = "distributed-lock.";
-
 	private PropertyCheck() {
 	}
 
@@ -55,7 +53,7 @@ final class PropertyCheck {
 
 	static void isTrue(boolean valid, String name, Object value, String reason) {
 		if (!valid) {
-			throw new InvalidConfigurationPropertyValueException(PREFIX + name, value, reason);
+			throw new InvalidConfigurationPropertyValueException(PropertyValues.PREFIX + "." + name, value, reason);
 		}
 	}
 
