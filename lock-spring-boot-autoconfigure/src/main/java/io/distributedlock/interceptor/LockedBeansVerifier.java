@@ -19,7 +19,6 @@ import io.distributedlock.interceptor.selfcall.SelfInvocations;
 import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
-import org.springframework.aop.Advisor;
 import org.springframework.aop.SpringProxy;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -232,15 +231,11 @@ public final class LockedBeansVerifier
 
 	private static boolean isLocked(Object bean) {
 		Object current = bean;
-		while (current instanceof Advised advised) {
-			for (Advisor advisor : advised.getAdvisors()) {
-				if (advisor instanceof LockAdvisor) {
-					return true;
-				}
-			}
+		while (current instanceof Advised) {
 			current = AopProxyUtils.getSingletonTarget(current);
 		}
-		return current instanceof SpringProxy;
+		// An opaque proxy hides its advisors, so it may have the lock
+		return LockAdvisor.findIn(bean) != null || current instanceof SpringProxy;
 	}
 
 	/**
