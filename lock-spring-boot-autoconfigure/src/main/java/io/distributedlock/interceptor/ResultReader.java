@@ -79,8 +79,8 @@ final class ResultReader {
 				"org.springframework.web.context.request.async.DeferredResult",
 				"org.springframework.web.context.request.async.WebAsyncTask",
 				"org.springframework.web.servlet.mvc.method.annotation.ResponseBodyEmitter")
-		.map(ResultReader::load)
-		.filter((type) -> type != Void.class)
+		.filter((name) -> ClassUtils.isPresent(name, CLASS_LOADER))
+		.map((name) -> ClassUtils.resolveClassName(name, CLASS_LOADER))
 		.toArray(Class<?>[]::new);
 
 	/**
@@ -302,15 +302,6 @@ final class ResultReader {
 	private static boolean mayBeLate(Class<?> declared) {
 		return declared.isInterface() ? declared.isAssignableFrom(Stream.class) || declared == Iterable.class
 				: declared == Object.class;
-	}
-
-	private static Class<?> load(String name) {
-		try {
-			return ClassUtils.forName(name, CLASS_LOADER);
-		}
-		catch (ClassNotFoundException | LinkageError ex) {
-			return Void.class;
-		}
 	}
 
 }
