@@ -32,15 +32,12 @@ final class RedisJobRecords implements JobRecordStore {
 
 	@Override
 	public CompletionStage<Boolean> write(String key, String owner, long version, String text, Duration ttl) {
-		ReplicationGuard guard = this.session.get().guard();
-		CompletionStage<Boolean> written = this.session.get()
-			.run(JobScripts.WRITE, ScriptOutputType.INTEGER, (Long reply) -> reply == 1, this.keys.job(key),
-					JobScripts.arguments(owner, version, text, ttl));
+		RedisSession current = this.session.get();
+		CompletionStage<Boolean> written = current.run(JobScripts.WRITE, ScriptOutputType.INTEGER,
+				(Long reply) -> reply == 1, this.keys.job(key), JobScripts.arguments(owner, version, text, ttl));
 		// Wait for the replicas by confirming the lock. That writes the lock after the
 		// record, so a replica that confirms it has the record, too.
-		return written.thenCompose((held) -> (held && guard != null)
-				? guard.confirm(new LeaseRequest(key, owner, Duration.ofMillis(1))).thenApply((confirmed) -> true)
-				: written);
+		return current.confirmIfHeld(written, new LeaseRequest(key, owner, Duration.ofMillis(1)));
 	}
 
 }

@@ -339,11 +339,7 @@ public final class RedisLockStore implements LockStore, AopInfrastructureBean {
 		CompletionStage<Boolean> transferred = current.run(TRANSFER, ScriptOutputType.INTEGER,
 				(Long reply) -> reply == 1, new byte[][] { this.keys.lock(request.key()) },
 				LockCommand.bytes(request.owner()), LockCommand.millis(request.ttl()), LockCommand.bytes(successor));
-		ReplicationGuard guard = current.guard();
-		return transferred.thenCompose((held) -> (held && guard != null)
-				? guard.confirm(new LeaseRequest(request.key(), successor, request.ttl()))
-					.thenApply((confirmed) -> true)
-				: transferred);
+		return current.confirmIfHeld(transferred, new LeaseRequest(request.key(), successor, request.ttl()));
 	}
 
 	@Override

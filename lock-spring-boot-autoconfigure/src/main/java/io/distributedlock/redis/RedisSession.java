@@ -67,6 +67,14 @@ record RedisSession(LockConnectionFactory factory, LockConnection<RedisServers> 
 	}
 
 	/**
+	 * Wait until the required replicas have a lease, if a script reports it as held.
+	 */
+	CompletionStage<Boolean> confirmIfHeld(CompletionStage<Boolean> reply, LeaseRequest lease) {
+		return reply.thenCompose((held) -> (held && this.guard != null)
+				? this.guard.confirm(lease).thenApply((confirmed) -> true) : reply);
+	}
+
+	/**
 	 * Close all connections. Blocks for a moment.
 	 * @param quietPeriod the quiet period of the client's shutdown
 	 */
