@@ -37,17 +37,15 @@ final class QuorumJobRecords implements JobRecordStore {
 		Function<String, ScriptCall<?, Long>> writeAs = (holder) -> ScriptCall.number(JobScripts.WRITE,
 				quorum.scripts().keys().job(key), JobScripts.arguments(holder, version, text, ttl));
 		// As for a release, the result is whether the owner held the lock on a majority
-		return new Release(quorum, quorum.connected())
-			.start(quorum.times().patience(), (node) -> node.run(writeAs.apply(owner)))
-			.thenApply((held) -> {
-				if (held) {
-					// Copy the record to the other nodes, so that it survives a node that
-					// restarts empty. Instances fire together, so the owner often holds
-					// the lock on a bare majority only
-					quorum.connected().forEach((node) -> node.run(writeAs.apply(ANY_OWNER)));
-				}
-				return held;
-			});
+		return Release.onConnectedNodes(quorum, writeAs.apply(owner)).thenApply((held) -> {
+			if (held) {
+				// Copy the record to the other nodes, so that it survives a node that
+				// restarts empty. Instances fire together, so the owner often holds
+				// the lock on a bare majority only
+				quorum.connected().forEach((node) -> node.run(writeAs.apply(ANY_OWNER)));
+			}
+			return held;
+		});
 	}
 
 	private static final class Reading extends Ballot<Snapshot> {

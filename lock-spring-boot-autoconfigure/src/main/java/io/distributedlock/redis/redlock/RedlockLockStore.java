@@ -244,8 +244,7 @@ public final class RedlockLockStore implements LockStore, AopInfrastructureBean 
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
 		Quorum quorum = running();
 		quorum.owners().end(request);
-		return new Release(quorum, quorum.connected()).start(quorum.times().patience(),
-				(node) -> node.run(quorum.scripts().keep(request)));
+		return Release.onConnectedNodes(quorum, quorum.scripts().keep(request));
 	}
 
 	/**
@@ -256,8 +255,7 @@ public final class RedlockLockStore implements LockStore, AopInfrastructureBean 
 	@Override
 	public CompletionStage<Boolean> keepAfterUse(LeaseRequest request, LeaseRequest useKey) {
 		Quorum quorum = running();
-		return new Release(quorum, quorum.connected()).start(quorum.times().patience(),
-				(node) -> node.run(quorum.scripts().keepAfterUse(request, useKey)));
+		return Release.onConnectedNodes(quorum, quorum.scripts().keepAfterUse(request, useKey));
 	}
 
 	/**
@@ -274,8 +272,7 @@ public final class RedlockLockStore implements LockStore, AopInfrastructureBean 
 			throw refused;
 		}
 		quorum.owners().end(request);
-		return new Release(quorum, quorum.connected()).start(quorum.times().patience(),
-				(node) -> node.run(quorum.scripts().transfer(request, successor)));
+		return Release.onConnectedNodes(quorum, quorum.scripts().transfer(request, successor));
 	}
 
 	@Override

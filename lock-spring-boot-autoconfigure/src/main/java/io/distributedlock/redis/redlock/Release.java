@@ -18,6 +18,13 @@ final class Release extends Ballot<Long> {
 	}
 
 	/**
+	 * Run a script on all connected nodes, and return whether a majority had the lock.
+	 */
+	static CompletionStage<Boolean> onConnectedNodes(Quorum quorum, ScriptCall<?, Long> call) {
+		return new Release(quorum, quorum.connected()).start(quorum.times().patience(), (node) -> node.run(call));
+	}
+
+	/**
 	 * Ask the nodes.
 	 * @param release releases the lock on a node, and returns 1 if the owner held it
 	 * @return whether the owner held the lock
