@@ -6,10 +6,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.redis.internal.Connections;
 import io.distributedlock.redis.internal.EvictionPolicy;
@@ -59,8 +59,6 @@ final class NodeConnection {
 	private final EventExecutor ioThread;
 
 	private final long votesFrom;
-
-	private final AtomicBoolean closed = new AtomicBoolean();
 
 	private final @Nullable RestartGuard guard;
 
@@ -234,12 +232,7 @@ final class NodeConnection {
 	 * Take one step through all keys.
 	 */
 	CompletionStage<KeyScanCursor<byte[]>> scan(ScanCursor cursor, ScanArgs arguments) {
-		try {
-			return this.connection.async().scan(cursor, arguments);
-		}
-		catch (RuntimeException ex) {
-			return CompletableFuture.failedStage(RedisErrors.translate(ex));
-		}
+		return Futures.attempt(() -> this.connection.async().scan(cursor, arguments));
 	}
 
 	/**
@@ -253,14 +246,9 @@ final class NodeConnection {
 	 * Return the eviction policy of a node that is not admitted yet.
 	 */
 	static CompletionStage<EvictionPolicy> evictionPolicy(StatefulRedisConnection<byte[], byte[]> connection) {
-		try {
-			return LockTimer.SHARED
-				.limit(connection.async().info("memory").toCompletableFuture(), TimeUnit.SECONDS.toNanos(1))
-				.handle((info, failure) -> (failure != null) ? EvictionPolicy.UNKNOWN : EvictionPolicy.read(info));
-		}
-		catch (RuntimeException ex) {
-			return CompletableFuture.completedStage(EvictionPolicy.UNKNOWN);
-		}
+		return LockTimer.SHARED
+			.limit(Futures.attempt(() -> connection.async().info("memory")), TimeUnit.SECONDS.toNanos(1))
+			.handle((info, failure) -> (failure != null) ? EvictionPolicy.UNKNOWN : EvictionPolicy.read(info));
 	}
 
 	CompletionStage<Long> publish(String channel, String message) {
@@ -278,9 +266,7 @@ final class NodeConnection {
 	}
 
 	void close() {
-		if (this.closed.compareAndSet(false, true)) {
-			Connections.close(this.connection);
-		}
+		Connections.close(this.connection);
 	}
 
 }
