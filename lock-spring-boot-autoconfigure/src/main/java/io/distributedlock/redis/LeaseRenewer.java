@@ -38,10 +38,8 @@ final class LeaseRenewer {
 	}
 
 	private CompletionStage<List<RenewReply>> renewInOneSlot(List<LeaseRequest> requests) {
-		for (LeaseRequest request : requests) {
-			if (request.permits() > 1) {
-				return renewShared(requests);
-			}
+		if (requests.stream().anyMatch((request) -> request.permits() > 1)) {
+			return renewShared(requests);
 		}
 		byte[][] locks = requests.stream()
 			.flatMap((request) -> Stream.of(this.keys.lock(request.key()), this.keys.counter(request.key())))

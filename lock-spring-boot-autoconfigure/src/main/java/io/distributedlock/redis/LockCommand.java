@@ -87,16 +87,12 @@ final class LockCommand {
 	byte[] argument() {
 		return switch (this.action) {
 			case TRY -> TRY;
-			case WAIT -> this.waited.isZero() ? WAIT : bytes("wait " + micros(this.waited));
-			case POLL -> bytes("poll " + micros(this.waited));
+			case WAIT -> this.waited.isZero() ? WAIT : bytes("wait " + TimeUnit.MICROSECONDS.convert(this.waited));
+			case POLL -> bytes("poll " + TimeUnit.MICROSECONDS.convert(this.waited));
 			case RELEASE -> RELEASE;
 			case RENEW -> RENEW;
 			case KEEP -> KEEP;
 		};
-	}
-
-	private static long micros(Duration duration) {
-		return TimeUnit.NANOSECONDS.toMicros(duration.toNanos());
 	}
 
 	/**
