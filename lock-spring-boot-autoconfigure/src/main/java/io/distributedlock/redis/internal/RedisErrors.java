@@ -296,7 +296,7 @@ public final class RedisErrors {
 	 * @return whether another node has the key
 	 */
 	public static boolean isMoved(Throwable failure) {
-		return "MOVED".equals(code(failure.getMessage()));
+		return "MOVED".equals(code(String.valueOf(failure.getMessage())));
 	}
 
 	/**
@@ -359,10 +359,7 @@ public final class RedisErrors {
 	/**
 	 * Return the first known error code in a message, or an empty string.
 	 */
-	private static String code(@Nullable String message) {
-		if (message == null) {
-			return "";
-		}
+	private static String code(String message) {
 		Matcher words = WORD.matcher(message);
 		while (words.find()) {
 			if (TEMPORARY.contains(words.group()) || REMEDIES.containsKey(words.group())) {
