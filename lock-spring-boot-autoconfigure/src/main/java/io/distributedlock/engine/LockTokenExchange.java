@@ -58,7 +58,7 @@ final class LockTokenExchange {
 			BiFunction<String, @Nullable Duration, Retries> newRetries) {
 		this.services = services;
 		this.clock = services.clock();
-		this.requests = new TokenRequests(services);
+		this.requests = new TokenRequests(services.store());
 		this.threadLeases = threadLeases;
 		this.transactionHooks = transactionHooks;
 		this.releases = releases;

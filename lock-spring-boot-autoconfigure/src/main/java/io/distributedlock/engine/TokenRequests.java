@@ -11,23 +11,20 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
+import io.distributedlock.store.LockStore;
 import io.distributedlock.store.RenewReply;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the requests of calls with a lock token, and blocks until the reply or until the
  * {@link Retries#timeout timeout} of the call.
+ *
+ * @param store the store of the locks
  */
-final class TokenRequests {
-
-	private final EngineServices services;
-
-	TokenRequests(EngineServices services) {
-		this.services = services;
-	}
+record TokenRequests(LockStore store) {
 
 	LockState inspect(String key, Retries retries) {
-		return await(this.services.store().inspect(key), retries);
+		return await(this.store.inspect(key), retries);
 	}
 
 	/**
@@ -37,7 +34,7 @@ final class TokenRequests {
 	 */
 	boolean renew(List<LeaseRequest> requests, int ignored, Retries retries) {
 		for (int attempt = 0; attempt < 2; attempt++) {
-			List<RenewReply> replies = await(this.services.store().renew(requests), retries);
+			List<RenewReply> replies = await(this.store.renew(requests), retries);
 			RenewReply reply = RenewReply.ofAll(replies.subList(ignored, replies.size()));
 			if (reply != RenewReply.UNKNOWN) {
 				return reply == RenewReply.RENEWED;
