@@ -49,9 +49,11 @@ final class MisplacedAdvice implements BeanPostProcessor {
 	private static final String ACCESS_CATEGORY = "io.distributedlock.interceptor.access";
 
 	/**
-	 * Matches Spring Security, Shiro, and the usual names of an application's own checks.
+	 * Matches Spring Security, Shiro, and the usual names of an application's own checks,
+	 * but not an author.
 	 */
-	private static final Pattern ACCESS_CHECK = Pattern.compile("(?i)secur|auth|permission|role|access(check|control)");
+	private static final Pattern ACCESS_CHECK = Pattern
+		.compile("(?i)secur|auth(?!(?-i:or)(?!i[stz]))|permission|role|access(check|control)");
 
 	private static final String ONCE = " Other methods may be affected, too, but this is reported only once.";
 
@@ -64,10 +66,10 @@ final class MisplacedAdvice implements BeanPostProcessor {
 
 	private static final String ACCESS = "The fallback of %s skips %s, which runs inside the lock and looks like an "
 			+ "access check. So the fallback can answer a caller without access, even if it repeats the check's annotation. "
-			+ "Move the check to a method of another bean that calls this one. Or give the check a lower order than "
-			+ "'distributed-lock.advisor-order' (%d): use the values in docs/advice-order.md#changing-the-order." + ONCE
-			+ " If it is no access check, or all your fallbacks may answer anyone, nothing needs to be done, and "
-			+ "'logging.level." + ACCESS_CATEGORY + "=error' silences this warning.";
+			+ "Move the check to a method of another bean that calls this one. Or, unless it checks the result, give it a "
+			+ "lower order than 'distributed-lock.advisor-order' (%d): use the values in docs/advice-order.md#changing-the-order."
+			+ ONCE + " If it is no access check, or all your fallbacks may answer anyone, nothing needs to be done, "
+			+ "and 'logging.level." + ACCESS_CATEGORY + "=error' silences this warning.";
 
 	private static final String ASYNC = "%s does its work WITHOUT its lock, because AdviceMode.ASPECTJ puts @Async "
 			+ "inside the lock. Move @Async to a method of another bean that calls this one." + ONCE;

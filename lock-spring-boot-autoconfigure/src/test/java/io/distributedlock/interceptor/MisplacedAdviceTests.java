@@ -122,7 +122,7 @@ class MisplacedAdviceTests {
 
 	@Test
 	void otherAspectsAndMethodsWithoutAFallbackAreFine() {
-		assertThat(start(Aspects.class, TimingAspect.class, Statements.class, RoleAspect.class)).isEmpty();
+		assertThat(start(Aspects.class, AuthorTimingAspect.class, Statements.class, RoleAspect.class)).isEmpty();
 	}
 
 	@Test
@@ -319,7 +319,7 @@ class MisplacedAdviceTests {
 	}
 
 	@Aspect
-	static class TimingAspect {
+	static class AuthorTimingAspect {
 
 		@Before("execution(* statement(..))")
 		void begin() {

@@ -113,6 +113,12 @@ class AdviceOrderTests {
 	}
 
 	@Test
+	void checkOfTheResultCausesAWarningBesideAFallback(CapturedOutput output) {
+		start(LOCK, Receipts.class);
+		assertThat(output).containsOnlyOnce(WARNING).contains("Receipts.print() skips org.springframework.security");
+	}
+
+	@Test
 	void checkInACallingBeanPrecedesAnyLock() {
 		this.context.register(Wallets.class);
 		Counter counter = start(LOCK_BEFORE_SEATA, Counter.class);
@@ -188,6 +194,20 @@ class AdviceOrderTests {
 		String depositFor(String owner) {
 			this.sql.update("insert into deposit values (1)");
 			return owner;
+		}
+
+	}
+
+	static class Receipts {
+
+		@PostAuthorize("returnObject == authentication.name")
+		@DistributedLock(name = "receipt", onContention = OnContention.FALLBACK, fallback = "stored")
+		String print() {
+			return "owner";
+		}
+
+		String stored() {
+			return "owner";
 		}
 
 	}
