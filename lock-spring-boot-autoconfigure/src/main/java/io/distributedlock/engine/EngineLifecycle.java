@@ -148,9 +148,9 @@ final class EngineLifecycle {
 		int stops = this.announcedStops.get();
 		return new Retries(key, Objects.requireNonNullElse(waitTime, this.settings.waitTime()),
 				this.settings.responseTimeout(), this.runtime, () -> this.stopped || this.announcedStops.get() != stops,
-				() -> {
+				(tried) -> {
 					LockEngine running = this.engine;
-					return running != null && running.watchers().needThread(key);
+					return running != null && running.watchers().needThread(key, tried);
 				});
 	}
 

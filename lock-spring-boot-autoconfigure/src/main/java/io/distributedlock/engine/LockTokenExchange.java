@@ -221,8 +221,7 @@ final class LockTokenExchange {
 		LockSpec spec = KeySpellings.add(wanted.withMinHold(null),
 				owner.formerKeys().stream().filter((other) -> !other.equals(key)).toList());
 		QueueKey options = QueueKey.of(spec, this.services.settings());
-		Duration ttl = options.ttl();
-		LeaseRequest request = useKey.take(key, owner, ttl);
+		LeaseRequest request = useKey.take(key, owner, options.ttl());
 		try {
 			// Read the lock again, because another use may have extended the token before
 			// this one got the use key
@@ -230,7 +229,7 @@ final class LockTokenExchange {
 			LockState state = this.requests.inspect(key, retries);
 			ownerOf(state, token);
 			request = new TokenUse(owner, sentAt + state.remaining().toNanos(), this.clock::nanoTime).request(key,
-					request.owner(), ttl);
+					request.owner(), request.ttl());
 			if (!this.requests.renew(List.of(request), 0, retries)) {
 				throw invalid(key);
 			}

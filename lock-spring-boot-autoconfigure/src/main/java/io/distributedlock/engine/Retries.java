@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
@@ -40,7 +41,7 @@ public final class Retries {
 
 	private final BooleanSupplier stopping;
 
-	private final BooleanSupplier threadIsNeeded;
+	private final LongPredicate threadIsNeeded;
 
 	private final long startedAt;
 
@@ -54,10 +55,11 @@ public final class Retries {
 
 	/**
 	 * Create the retries of a call that begins now.
-	 * @param threadIsNeeded asks the watchers about the current thread
+	 * @param threadIsNeeded asks the watchers about the current thread, given the
+	 * nanoseconds that its step has taken so far
 	 */
 	Retries(String key, Duration waitTime, Duration responseTimeout, EngineRuntime runtime, BooleanSupplier stopping,
-			BooleanSupplier threadIsNeeded) {
+			LongPredicate threadIsNeeded) {
 		this.key = key;
 		this.responseTimeout = responseTimeout;
 		this.runtime = runtime;
@@ -116,12 +118,13 @@ public final class Retries {
 	 * @return the result of the last attempt
 	 */
 	public <T extends @Nullable Object> T repeat(Supplier<T> step, BooleanSupplier intact) {
+		long begunAt = this.runtime.clock().nanoTime();
 		while (true) {
 			try {
 				return step.get();
 			}
 			catch (LockStoreUnavailableException ex) {
-				if (timeLeft() <= 0 || this.threadIsNeeded.getAsBoolean()) {
+				if (timeLeft() <= 0 || this.threadIsNeeded.test(this.runtime.clock().nanoTime() - begunAt)) {
 					throw ex;
 				}
 				LockSupport.parkNanos(pauseAfter(ex));

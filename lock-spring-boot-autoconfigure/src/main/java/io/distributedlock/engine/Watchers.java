@@ -68,8 +68,8 @@ final class Watchers {
 		return any((watcher) -> watcher.mustStepBack(granted, granted.lease()));
 	}
 
-	boolean needThread(String key) {
-		return any((watcher) -> watcher.needsThread(key));
+	boolean needThread(String key, long tried) {
+		return any((watcher) -> watcher.needsThread(key, tried));
 	}
 
 	private boolean any(Predicate<WaitWatcher> question) {

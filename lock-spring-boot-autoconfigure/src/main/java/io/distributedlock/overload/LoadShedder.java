@@ -30,6 +30,12 @@ final class LoadShedder {
 	 */
 	private static final double BUSY_SHARE_PER_REVIEW = 0.05;
 
+	/**
+	 * A failure that lasts this long is more than a dropped connection, whose callers
+	 * must succeed on a busy server, too.
+	 */
+	private static final long LASTING_FAILURE = Duration.ofMillis(500).toNanos();
+
 	private static final PrintableLog logger = PrintableLog.of(ThreadGuard.class);
 
 	private final ServerThreads threads;
@@ -45,6 +51,12 @@ final class LoadShedder {
 	private final Warnings warnings = new Warnings();
 
 	/**
+	 * Until when the store counts as failing, because a caller has met a lasting failure.
+	 * Later callers then need not each block for that long.
+	 */
+	private volatile long failingUntil;
+
+	/**
 	 * Create an instance.
 	 * @param later runs a task after the {@link #REVIEW_INTERVAL}
 	 * @param counter is called for each refusal
@@ -52,6 +64,7 @@ final class LoadShedder {
 	LoadShedder(ServerPool pool, LongSupplier clock, Executor later, Runnable counter) {
 		this.threads = new ServerThreads(pool, clock);
 		this.load = new WaitingLoad(pool.size(), clock.getAsLong());
+		this.failingUntil = clock.getAsLong();
 		this.clock = clock;
 		this.later = later;
 		this.counter = counter;
@@ -90,14 +103,19 @@ final class LoadShedder {
 	}
 
 	/**
-	 * Refuse a caller that would repeat a failed request, if a web request waits for a
-	 * thread. The load need not be high: such callers are not part of it, and would
-	 * otherwise take the threads that the refusal of waiters frees.
+	 * Refuse a caller that would repeat a failed request, if the store keeps failing and
+	 * a web request waits for a thread. The load need not be high: such callers are not
+	 * part of it, and would otherwise take the threads that the refusal of waiters frees.
+	 * @param tried for how many nanoseconds the caller has tried
 	 * @param permitted whether the caller may be refused, which is slow to find out
 	 * @return whether it is refused
 	 */
-	boolean refuseRetry(String key, BooleanSupplier permitted) {
-		if (this.threads.queued() == 0 || !permitted.getAsBoolean()) {
+	boolean refuseRetry(String key, long tried, BooleanSupplier permitted) {
+		long now = this.clock.getAsLong();
+		if (tried >= LASTING_FAILURE) {
+			this.failingUntil = now + 4 * LASTING_FAILURE;
+		}
+		if (this.failingUntil - now <= 0 || this.threads.queued() == 0 || !permitted.getAsBoolean()) {
 			return false;
 		}
 		this.counter.run();

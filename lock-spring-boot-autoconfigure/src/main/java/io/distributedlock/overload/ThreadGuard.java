@@ -85,10 +85,10 @@ public final class ThreadGuard implements AopInfrastructureBean {
 			}
 
 			@Override
-			public boolean needsThread(String key) {
+			public boolean needsThread(String key, long tried) {
 				LoadShedder current = ThreadGuard.this.shedder;
 				return current != null && current.appliesTo(Thread.currentThread())
-						&& current.refuseRetry(key, () -> !completesTransaction());
+						&& current.refuseRetry(key, tried, () -> !completesTransaction());
 			}
 
 		};

@@ -75,9 +75,10 @@ public interface WaitWatcher {
 	 * Decide whether a caller may block its thread to repeat a request that the store has
 	 * failed. Called on that thread, before each pause. Such a caller is in no queue.
 	 * @param key the key of its lock
+	 * @param tried for how many nanoseconds it has tried
 	 * @return true if it must give up, because other work needs its thread
 	 */
-	default boolean needsThread(String key) {
+	default boolean needsThread(String key, long tried) {
 		return false;
 	}
 

@@ -385,7 +385,7 @@ public abstract class AbstractFailedRequestContract extends AbstractContract {
 				}
 
 				@Override
-				public boolean needsThread(String key) {
+				public boolean needsThread(String key, long tried) {
 					return refuseIf(() -> true);
 				}
 

@@ -482,7 +482,7 @@ class RetriesTests {
 	@Test
 	void threadPausesBetweenItsAttempts() {
 		Retries retries = new Retries(SPEC.key(), Duration.ofMillis(100), RESPONSE_TIMEOUT,
-				new EngineRuntime(new LockClock()), () -> false, () -> false);
+				new EngineRuntime(new LockClock()), () -> false, (tried) -> false);
 		assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(() -> retries.repeat(() -> {
 			this.failures.incrementAndGet();
 			throw new LockStoreUnavailableException("down", null);
@@ -562,7 +562,7 @@ class RetriesTests {
 		this.locks.addWatcher((view) -> new WaitWatcher() {
 
 			@Override
-			public boolean needsThread(String key) {
+			public boolean needsThread(String key, long tried) {
 				return condition.getAsBoolean();
 			}
 

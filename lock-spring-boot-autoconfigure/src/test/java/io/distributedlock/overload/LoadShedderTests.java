@@ -1,6 +1,9 @@
 package io.distributedlock.overload;
 
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongPredicate;
 
 import io.distributedlock.overload.SimulatedServer.Call;
 import io.distributedlock.overload.SimulatedServer.Counts;
@@ -32,6 +35,25 @@ class LoadShedderTests {
 	private static final int PROMPT = 1_000;
 
 	private static final Call ORDERS = new Call("order", 1_000_000, 5, WAIT, false);
+
+	@Test
+	void retriesAreRefusedOnlyWhileTheStoreKeepsFailingAndARequestWaits() {
+		AtomicLong now = new AtomicLong();
+		AtomicInteger queued = new AtomicInteger(1);
+		AtomicInteger refusals = new AtomicInteger();
+		LoadShedder shedder = new LoadShedder(new ServerPool(Runnable::run, 8, queued::get, 1_000), now::get,
+				Runnable::run, refusals::incrementAndGet);
+		LongPredicate refusedAfter = (millis) -> shedder.refuseRetry("k", millis * 1_000_000, () -> true);
+		assertThat(refusedAfter.test(499)).as("after a dropped connection").isFalse();
+		assertThat(refusedAfter.test(500)).as("in an outage").isTrue();
+		assertThat(refusedAfter.test(0)).as("for the next caller").isTrue();
+		queued.set(0);
+		assertThat(refusedAfter.test(4_000)).as("with a thread to spare").isFalse();
+		queued.set(1);
+		now.addAndGet(2_000_000_000);
+		assertThat(refusedAfter.test(0)).as("after the outage").isFalse();
+		assertThat(refusals).hasValue(2);
+	}
 
 	@Test
 	@Tag("full")
