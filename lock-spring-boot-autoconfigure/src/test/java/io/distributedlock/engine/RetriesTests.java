@@ -30,6 +30,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.LockToken;
+import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.contract.FailingRequests;
 import io.distributedlock.contract.FailingRequests.Fault;
 import io.distributedlock.interceptor.LockAdvisor;
@@ -180,13 +181,44 @@ class RetriesTests {
 	}
 
 	@ParameterizedTest
-	@EnumSource
+	@EnumSource(names = "TO_LOCK_TOKEN", mode = EnumSource.Mode.EXCLUDE)
 	void shutdownEndsACallInsteadOfWaitingForIt(Call call) {
 		this.locks.setShutdownTimeout(HOUR);
 		Future<?> result = beginToFail(call);
 		this.locks.stop();
 		assertThatException().isThrownBy(result::get).withCauseInstanceOf(LockClosedException.class);
 		assertNothingIsLeftOf(call);
+	}
+
+	/**
+	 * The failed transfer loses its lease, and a shutdown does not wait for a lost lease.
+	 * So another holder keeps the engine running until the call has released its lock.
+	 */
+	@Test
+	void shutdownEndsATransferWhoseLockIsThenReleased() throws Exception {
+		this.locks.setShutdownTimeout(HOUR);
+		LockLease other = this.locks.acquireAsync(SPEC.withKey("8")).join();
+		Future<?> result = beginToFail(Call.TO_LOCK_TOKEN);
+		Future<?> shutdown = this.threads.submit(() -> this.locks.stop());
+		assertThatException().isThrownBy(result::get).withCauseInstanceOf(LockClosedException.class);
+		other.release();
+		shutdown.get();
+		assertNothingIsLeftOf(Call.TO_LOCK_TOKEN);
+	}
+
+	@Test
+	void lockOfAFailedTransferExpiresIfItsHolderOutlastsTheShutdown() {
+		this.locks.setShutdownTimeout(HOUR);
+		LockLease lease = this.locks.acquireAsync(SPEC).join();
+		plan("transfer", (number) -> Fault.REQUEST_LOST);
+		Future<?> result = this.threads.submit(() -> lease.toLockToken(HOUR));
+		await().until(() -> this.failures.get() > 0);
+		this.locks.stop();
+		assertThatException().isThrownBy(result::get).withCauseInstanceOf(LockClosedException.class);
+		assertThat(lease.release()).isEqualTo(ReleaseOutcome.LOST);
+		assertThat(heldKeys()).containsExactly(SPEC.key());
+		this.clock.step(Duration.ofMinutes(1));
+		assertThat(heldKeys()).isEmpty();
 	}
 
 	@ParameterizedTest

@@ -112,7 +112,7 @@ class RedlockRecoveryIntegrationTests {
 	@Test
 	void nodeThatHasLostTheLockDoesNotVoteForASecondHolder() {
 		awaitAllUp();
-		LockLease lease = acquireOnTheFirstThree();
+		LockLease lease = acquireOnTheFirstThree(SPEC);
 		this.nodes.server(2).restart();
 		assertThat(this.nodes.server(2).dbSize()).isZero();
 		await().until(() -> state(this.thereStore, 2) == NodeStatus.State.QUARANTINED);
@@ -132,18 +132,20 @@ class RedlockRecoveryIntegrationTests {
 	}
 
 	/**
-	 * This shows that the test above can fail.
+	 * This shows that the test above can fail. Without a quarantine to wait for, the
+	 * lease can be so long that it outlasts the restart on any machine.
 	 */
 	@Test
 	void secondHolderIsPossibleIfNodesWronglyClaimToPersistEveryWrite() {
 		this.here.stop();
 		this.there.stop();
-		start(new RedlockSettings("lock:", null, Duration.ofSeconds(1), MAX_TTL, true, Duration.ofSeconds(60),
+		Duration ttl = Duration.ofMinutes(10);
+		start(new RedlockSettings("lock:", null, Duration.ofSeconds(1), ttl, true, Duration.ofSeconds(60),
 				Duration.ofMillis(500)));
 		awaitAllUp();
-		LockLease lease = acquireOnTheFirstThree();
+		LockLease lease = acquireOnTheFirstThree(SPEC.withTtl(ttl));
 		this.nodes.server(2).restart();
-		await().atMost(Duration.ofSeconds(2)).until(() -> tryAcquire(this.there).isPresent());
+		await().until(() -> tryAcquire(this.there).isPresent());
 		assertThat(lease.isHeld()).isTrue();
 	}
 
@@ -196,13 +198,13 @@ class RedlockRecoveryIntegrationTests {
 		});
 	}
 
-	private LockLease acquireOnTheFirstThree() {
+	private LockLease acquireOnTheFirstThree(LockSpec spec) {
 		for (int i = 3; i < 5; i++) {
 			this.nodes.proxy(i).refuse();
 			this.nodes.proxy(i).reset();
 		}
 		await().until(() -> this.hereStore.quorumMargin() == 0 && this.thereStore.quorumMargin() == 0);
-		LockLease lease = this.here.acquire(SPEC.withWaitTime(Duration.ofSeconds(10)));
+		LockLease lease = this.here.acquire(spec.withWaitTime(Duration.ofSeconds(10)));
 		this.nodes.proxy(3).pass();
 		this.nodes.proxy(4).pass();
 		await().until(() -> this.hereStore.quorumMargin() == 2 && this.thereStore.quorumMargin() == 2);
