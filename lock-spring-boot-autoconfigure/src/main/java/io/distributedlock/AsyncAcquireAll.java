@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
@@ -45,7 +46,7 @@ final class AsyncAcquireAll extends CompletableFuture<LockLeases> {
 				return;
 			}
 		}
-		while (step.join());
+		while (FutureWaits.join(step));
 	}
 
 	private void follow(CompletionStage<Boolean> step) {

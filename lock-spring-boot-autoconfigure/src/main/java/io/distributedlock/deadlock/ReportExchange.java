@@ -14,6 +14,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.Note;
@@ -153,7 +154,7 @@ final class ReportExchange {
 		return Futures.allOf(replies.stream()).thenComposeAsync((done) -> {
 			Set<String> next = new HashSet<>();
 			for (CompletableFuture<List<Note>> reply : replies) {
-				for (Note note : ofOthers(reply.join(), reading)) {
+				for (Note note : ofOthers(FutureWaits.join(reply), reading)) {
 					for (String key : reading.add(note).wanted()) {
 						if (followed.size() < MAX_FOLLOWED && followed.add(key)) {
 							next.add(key);

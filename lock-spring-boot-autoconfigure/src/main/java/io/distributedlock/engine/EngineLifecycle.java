@@ -8,7 +8,6 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
@@ -17,6 +16,7 @@ import java.util.function.Function;
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockClosedException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.store.LockStore;
@@ -197,7 +197,7 @@ final class EngineLifecycle {
 	 */
 	private void awaitStore(LockEngine engine, CompletionStage<Void> started) {
 		try {
-			started.toCompletableFuture().get(MAX_START_WAIT.toNanos(), TimeUnit.NANOSECONDS);
+			FutureWaits.get(started.toCompletableFuture(), MAX_START_WAIT.toNanos());
 		}
 		catch (ExecutionException ex) {
 			Throwable failure = Futures.unwrapAll(ex);

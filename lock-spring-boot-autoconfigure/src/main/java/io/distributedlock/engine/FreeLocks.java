@@ -12,6 +12,7 @@ import java.util.function.Predicate;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import org.jspecify.annotations.Nullable;
 
@@ -43,13 +44,17 @@ final class FreeLocks {
 		long deadline = this.services.clock().nanoTime() + this.services.settings().responseTimeout().toNanos();
 		try {
 			for (Waiter request : requests.values()) {
-				request.awaitEnd(deadline - this.services.clock().nanoTime());
+				FutureWaits.awaitEnd(request, deadline - this.services.clock().nanoTime());
 			}
 		}
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 			requests.values().forEach(this.waits::withdraw);
 			return List.of();
+		}
+		catch (RuntimeException | Error ex) {
+			requests.values().forEach(this.waits::abandon);
+			throw ex;
 		}
 		return collect(specs, requests, reenter);
 	}
@@ -80,7 +85,7 @@ final class FreeLocks {
 			return requests;
 		}
 		catch (RuntimeException | Error ex) {
-			requests.values().forEach(this.waits::withdraw);
+			requests.values().forEach(this.waits::abandon);
 			throw ex;
 		}
 	}

@@ -20,6 +20,7 @@ import io.distributedlock.callers.CallerLookup;
 import io.distributedlock.callers.CallerNotes;
 import io.distributedlock.callers.StuckHolders;
 import io.distributedlock.deadlock.NestedWaits;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.PrintableLog;
@@ -306,7 +307,7 @@ final class LockEngine implements StoreListener {
 		long timeout = this.services.settings().releaseTimeout().toNanos();
 		long deadline = System.nanoTime() + timeout;
 		try {
-			this.leases.releaseAll().get(2 * timeout, TimeUnit.NANOSECONDS);
+			FutureWaits.get(this.leases.releaseAll(), 2 * timeout);
 			awaitReleases(deadline);
 		}
 		catch (TimeoutException | ExecutionException ex) {

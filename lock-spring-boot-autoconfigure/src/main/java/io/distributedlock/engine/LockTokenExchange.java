@@ -102,7 +102,7 @@ final class LockTokenExchange {
 			}
 			return token;
 		}
-		catch (LockException ex) {
+		catch (RuntimeException | Error ex) {
 			if (lease.isTransferred()) {
 				owner.requests(lease.key(), ttl).forEach(this.releases::releaseUnanswered);
 				lease.setTransferred(false);
@@ -239,7 +239,7 @@ final class LockTokenExchange {
 			}
 			return this.waits.adopt(spec, request, owner.fencingToken(), retries.startedAt(), sentAt);
 		}
-		catch (RuntimeException ex) {
+		catch (RuntimeException | Error ex) {
 			this.releases.release(request);
 			throw ex;
 		}

@@ -174,12 +174,19 @@ final class QueueRegistry {
 		if (!waiter.claim()) {
 			return false;
 		}
+		remove(waiter);
+		waiter.fail(reason);
+		return true;
+	}
+
+	/**
+	 * Take out a waiter that the current thread has claimed.
+	 */
+	void remove(Waiter waiter) {
 		takeOut(waiter.queueKey(), (queue) -> {
 			queue.remove(waiter);
 			return waiter;
 		});
-		waiter.fail(reason);
-		return true;
 	}
 
 	/**

@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.Sweep;
 import io.distributedlock.store.AcquireReply;
@@ -176,7 +177,7 @@ final class RequestDispatcher {
 			.acquire(contender.latestRequest(), contender.queueKey().waits());
 		CompletableFuture<AcquireReply> future = call.toCompletableFuture();
 		if (future.isDone() && !future.isCompletedExceptionally()) {
-			requestEnded(contender, future.join(), null, sentAt, hinted);
+			requestEnded(contender, FutureWaits.join(future), null, sentAt, hinted);
 			return;
 		}
 		call.whenComplete((reply, failure) -> requestEnded(contender, reply, failure, sentAt, hinted));

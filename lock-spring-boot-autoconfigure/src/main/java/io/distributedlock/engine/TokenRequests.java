@@ -8,6 +8,7 @@ import java.util.concurrent.TimeoutException;
 import io.distributedlock.LockInterruptedException;
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockState;
@@ -46,7 +47,7 @@ record TokenRequests(LockStore store) {
 	static <T> T await(CompletionStage<T> reply, Retries retries) {
 		String key = retries.key();
 		Duration timeout = retries.timeout();
-		return Futures.await(reply, timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
+		return FutureWaits.awaitReply(reply, timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
 			if (failure instanceof TimeoutException) {
 				return unavailable(key, "the store gave no reply within " + timeout, null);
 			}

@@ -73,7 +73,7 @@ final class UseKey {
 			this.releases.releaseUnanswered(request);
 			throw ex;
 		}
-		catch (RuntimeException ex) {
+		catch (RuntimeException | Error ex) {
 			this.releases.release(request);
 			throw ex;
 		}

@@ -10,11 +10,16 @@ import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockThreads;
 import io.distributedlock.engine.AsyncDeadlines.Deadline;
+import io.distributedlock.internal.FutureWaits;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The future of a caller that does not block. If the caller completes or cancels it, the
  * wait is cancelled, and a lease that was granted meanwhile is released.
+ * <p>
+ * A caller that blocks for it does so in {@link FutureWaits}, so that an exhausted pool
+ * does not make it leave its lease behind. It waits for a copy, because that class calls
+ * the methods that this one overrides.
  *
  * @param <T> the result for the caller
  */
@@ -57,7 +62,7 @@ final class WaitingFuture<T> extends CompletableFuture<T> {
 	 * elsewhere.
 	 */
 	boolean hasLease() {
-		return !isCompletedExceptionally() && join() instanceof LockLease;
+		return !isCompletedExceptionally() && FutureWaits.join(this) instanceof LockLease;
 	}
 
 	boolean succeed(@Nullable LockLease lease, Waiter waiter) {
@@ -91,21 +96,28 @@ final class WaitingFuture<T> extends CompletableFuture<T> {
 	@Override
 	public T join() {
 		refuseToBlockLocks();
+		if (!isDone()) {
+			FutureWaits.joinEnd(copy());
+		}
 		return super.join();
 	}
 
 	@Override
 	public T get() throws InterruptedException, ExecutionException {
 		refuseToBlockLocks();
+		if (!isDone()) {
+			FutureWaits.awaitEnd(copy());
+		}
 		return super.get();
 	}
 
 	@Override
 	public T get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
-		if (timeout > 0) {
+		if (timeout > 0 && !isDone()) {
 			refuseToBlockLocks();
+			FutureWaits.awaitEnd(copy(), unit.toNanos(timeout));
 		}
-		return super.get(timeout, unit);
+		return super.get(0, unit);
 	}
 
 	/**

@@ -6,12 +6,12 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.store.StoreStatus;
@@ -122,7 +122,7 @@ final class LockHealthCheck {
 
 	private static <T> T await(CompletionStage<T> stage, long deadline)
 			throws InterruptedException, ExecutionException, TimeoutException {
-		return stage.toCompletableFuture().get(Math.max(0, deadline - System.nanoTime()), TimeUnit.NANOSECONDS);
+		return FutureWaits.get(stage.toCompletableFuture(), Math.max(0, deadline - System.nanoTime()));
 	}
 
 }

@@ -14,6 +14,7 @@ import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.stream.LongStream;
 
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.job.Firing.Kind;
 import io.distributedlock.job.Firing.Task;
 import org.jspecify.annotations.Nullable;
@@ -200,7 +201,7 @@ final class TriggeredTask extends PlannedTask {
 	 * Return the time of day by the clock of the scheduler, once it has shown that clock.
 	 */
 	OptionalLong now() {
-		return this.clock.isDone() ? OptionalLong.of(this.clock.join().millis()) : OptionalLong.empty();
+		return this.clock.isDone() ? OptionalLong.of(FutureWaits.join(this.clock).millis()) : OptionalLong.empty();
 	}
 
 	synchronized boolean wasScheduledAfter(long time) {

@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
-import io.distributedlock.internal.Futures;
+import io.distributedlock.internal.FutureWaits;
 
 /**
  * The two looks of one call for its marks. The defaults serve other
@@ -36,7 +36,7 @@ interface Looks {
 	 * interrupt ends the retries, but not the request that is under way.
 	 */
 	default void underLockOnThread(Map<String, LockLease> leases) {
-		Futures.join(underLock(leases));
+		FutureWaits.joinStep(underLock(leases));
 	}
 
 	/**

@@ -13,6 +13,7 @@ import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.Retries;
 import io.distributedlock.engine.UnusedLeases;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.once.OnceFor.Mark;
@@ -61,7 +62,7 @@ record StoreLooks(Marks store, LockTemplate template, List<Mark> marks, long sta
 	public void underLockOnThread(Map<String, LockLease> leases) {
 		UnusedLeases unused = this.template.unusedLeases(this.marks.get(0).spec(), leases.values());
 		this.retries.repeat(() -> {
-			Futures.join(attempt(leases, unused));
+			FutureWaits.joinStep(attempt(leases, unused));
 			return true;
 		}, unused::areIntact);
 	}

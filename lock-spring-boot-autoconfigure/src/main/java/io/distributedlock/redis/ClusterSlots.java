@@ -13,6 +13,7 @@ import java.util.stream.Collectors;
 
 import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.PrintableLog;
@@ -72,9 +73,8 @@ final class ClusterSlots {
 			Map<LeaseRequest, T> byRequest = new HashMap<>();
 			for (int slot = 0; slot < slots.size(); slot++) {
 				List<LeaseRequest> inSlot = slots.get(slot);
-				List<T> reply = replies.get(slot)
-					.exceptionally((reason) -> withoutReply(inSlot, translate(reason), withoutReply))
-					.join();
+				List<T> reply = FutureWaits.join(replies.get(slot)
+					.exceptionally((reason) -> withoutReply(inSlot, translate(reason), withoutReply)));
 				for (int i = 0; i < inSlot.size(); i++) {
 					byRequest.put(inSlot.get(i), reply.get(i));
 				}

@@ -8,6 +8,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.redis.internal.ConnectionEvents;
 import io.distributedlock.redis.internal.FixedPubSubNodes;
 import io.distributedlock.redis.internal.LockClientResources;
@@ -258,10 +259,10 @@ final class LockConnectionFactory extends LettuceConnectionFactory {
 		PrimaryWatch watch = this.primary;
 		if (watch != null && getRequiredNativeClient() instanceof RedisClient client) {
 			AtomicReference<RedisURI> chosen = new AtomicReference<>();
-			StatefulConnection<byte[], byte[]> connection = watch.connect((uri) -> {
+			StatefulConnection<byte[], byte[]> connection = FutureWaits.join(watch.connect((uri) -> {
 				chosen.set(uri);
 				return client.connectAsync(ByteArrayCodec.INSTANCE, uri);
-			}).join();
+			}));
 			return new RedisServers(connection, chosen.get());
 		}
 		return (this.lookup != null) ? this.lookup.connect(this::connectTo) : connectTo(null);

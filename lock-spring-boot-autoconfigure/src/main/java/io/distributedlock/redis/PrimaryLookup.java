@@ -2,8 +2,10 @@ package io.distributedlock.redis;
 
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.redis.internal.Replies;
 import io.distributedlock.redis.internal.TimeLimits;
@@ -68,12 +70,11 @@ final class PrimaryLookup {
 	 * not tell: the Redis user need not have the permission.
 	 */
 	private @Nullable RedisURI primaryOf(RedisServers server) {
-		return LockTimer.SHARED
+		CompletableFuture<Optional<RedisURI>> primary = LockTimer.SHARED
 			.limit(server.commands().info("replication").toCompletableFuture().copy(), this.limits.reply().toNanos())
 			.thenApply((info) -> primaryIn(Replies.info(info)))
-			.exceptionally((failure) -> Optional.empty())
-			.join()
-			.orElse(null);
+			.exceptionally((failure) -> Optional.empty());
+		return FutureWaits.join(primary).orElse(null);
 	}
 
 	private Optional<RedisURI> primaryIn(Map<String, String> info) {

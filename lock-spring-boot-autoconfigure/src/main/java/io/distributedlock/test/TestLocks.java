@@ -23,6 +23,7 @@ import io.distributedlock.engine.LockActivity.Hold;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.TransactionHooks;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.store.AcquireReply;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockPage;
@@ -354,7 +355,7 @@ public final class TestLocks implements AutoCloseable, AopInfrastructureBean {
 	}
 
 	private static <T> T join(CompletionStage<T> stage) {
-		return stage.toCompletableFuture().join();
+		return FutureWaits.join(stage.toCompletableFuture());
 	}
 
 	private static boolean await(Duration timeout, BooleanSupplier condition) {

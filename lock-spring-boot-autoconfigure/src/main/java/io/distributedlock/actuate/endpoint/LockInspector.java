@@ -20,6 +20,7 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockActivity;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.job.JobRegistry;
 import io.distributedlock.metrics.HotKeys;
@@ -256,7 +257,7 @@ public final class LockInspector {
 	 * Wait up to two seconds for a reply of the store.
 	 */
 	static <T> T await(CompletionStage<T> reply) {
-		return Futures.await(reply, TIMEOUT,
+		return FutureWaits.awaitReply(reply, TIMEOUT,
 				(interrupt) -> new LockStoreUnavailableException("Interrupted while waiting for the store", interrupt),
 				LockInspector::translate);
 	}

@@ -8,6 +8,7 @@ import java.util.concurrent.Future;
 import java.util.function.Consumer;
 
 import io.distributedlock.LockSpec;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.job.ActiveCalls;
 import io.distributedlock.job.Firing;
 import io.distributedlock.job.JobDefinition;
@@ -65,7 +66,7 @@ record JobCall(LockedCall call, @Nullable JobRun run) {
 	static @Nullable Throwable failureIn(@Nullable Object result) {
 		try {
 			if (result instanceof Future<?> future && future.isDone()) {
-				future.get();
+				FutureWaits.get(future);
 			}
 			return null;
 		}

@@ -9,6 +9,7 @@ import java.util.concurrent.Future;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLeases;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.ReleasingFuture;
 import io.distributedlock.internal.Warnings;
@@ -94,7 +95,7 @@ final class LateResults {
 		try {
 			while (!future.isDone()) {
 				try {
-					future.get();
+					FutureWaits.get(future);
 					return;
 				}
 				catch (InterruptedException ex) {

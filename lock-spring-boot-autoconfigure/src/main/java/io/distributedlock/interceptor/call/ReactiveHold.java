@@ -15,6 +15,7 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.ThreadBoundLease;
+import io.distributedlock.internal.FutureWaits;
 import org.jspecify.annotations.Nullable;
 import reactor.core.Disposable;
 import reactor.core.Disposables;
@@ -325,7 +326,7 @@ final class ReactiveHold {
 	 * @return the outcome
 	 */
 	ReleaseOutcome leaveAndWait() {
-		return leave(true, true).toCompletableFuture().join();
+		return FutureWaits.join(leave(true, true).toCompletableFuture());
 	}
 
 	private CompletionStage<ReleaseOutcome> leave(boolean used, boolean wait) {

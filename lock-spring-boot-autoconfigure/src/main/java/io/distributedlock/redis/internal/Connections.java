@@ -10,6 +10,7 @@ import java.util.concurrent.TimeoutException;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.internal.DaemonThreads;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.PrintableLog;
 import io.lettuce.core.AbstractRedisClient;
@@ -62,7 +63,7 @@ public final class Connections {
 
 	private static void await(CompletionStage<Void> closed) {
 		try {
-			closed.toCompletableFuture().get(PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
+			FutureWaits.get(closed.toCompletableFuture(), PATIENCE.toNanos());
 		}
 		catch (ExecutionException | TimeoutException ex) {
 			logger.debug("A connection was not closed in time", ex);
@@ -87,7 +88,7 @@ public final class Connections {
 		Thread thread = DaemonThreads.ofLibrary("distributed-lock-close").newThread(task);
 		thread.start();
 		try {
-			task.get(limit.toNanos(), TimeUnit.NANOSECONDS);
+			FutureWaits.get(task, limit.toNanos());
 		}
 		catch (ExecutionException | TimeoutException ex) {
 			thread.interrupt();

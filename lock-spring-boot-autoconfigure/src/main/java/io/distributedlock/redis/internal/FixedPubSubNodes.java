@@ -6,6 +6,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.internal.FutureWaits;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import org.jspecify.annotations.Nullable;
 
@@ -84,7 +85,7 @@ public final class FixedPubSubNodes implements PubSubNodes {
 				current = this.connection;
 			}
 			if (current != null && current.isDone() && !current.isCompletedExceptionally()) {
-				Connections.closeFully(current.join());
+				Connections.closeFully(FutureWaits.join(current));
 			}
 			else if (current != null) {
 				CompletionStage<StatefulRedisPubSubConnection<String, String>> late = current;

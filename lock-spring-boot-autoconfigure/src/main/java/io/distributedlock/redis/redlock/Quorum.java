@@ -18,6 +18,7 @@ import java.util.stream.Collectors;
 
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
 import io.distributedlock.internal.PrintableLog;
@@ -175,7 +176,7 @@ final class Quorum {
 	private void endStart(List<CompletableFuture<Void>> attempts) {
 		InvalidLockStoreException invalid = attempts.stream()
 			.filter(CompletableFuture::isCompletedExceptionally)
-			.map((attempt) -> attempt.handle((ignored, failure) -> failure).join())
+			.map((attempt) -> FutureWaits.join(attempt.handle((ignored, failure) -> failure)))
 			.map(Futures::unwrap)
 			.filter(InvalidLockStoreException.class::isInstance)
 			.map(InvalidLockStoreException.class::cast)
@@ -438,7 +439,7 @@ final class Quorum {
 		this.subscriptions.forEach(HintSubscription::close);
 		CompletableFuture<Void> closed = Futures.allOf(this.nodes.stream().map(Node::close));
 		try {
-			closed.get(STOP_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+			FutureWaits.get(closed, STOP_TIMEOUT.toNanos());
 		}
 		catch (TimeoutException | ExecutionException ex) {
 			logger.debug("Not all Redlock nodes were closed properly", ex);
