@@ -65,6 +65,7 @@
  * <li>{@code StuckHolders}, in package {@code callers}, warns of a holder for which a
  * caller has waited in vain.
  * <li>{@code ExpectedReleases} lets a caller wait briefly for a cancelled coroutine.
+ * <li>A {@code VacatedPlace} decides whether readers enter when a writer gives up.
  * <li>{@code FreeLocks} requests many locks in one round trip.
  * <li>{@code LockTokenExchange} turns a lease into a lock token, and each use of it into
  * a lease.

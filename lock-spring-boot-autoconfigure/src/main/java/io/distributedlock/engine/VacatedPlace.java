@@ -1,0 +1,68 @@
+package io.distributedlock.engine;
+
+import io.distributedlock.store.AcquireReply.Busy;
+import io.distributedlock.store.LeaseRequest;
+
+/**
+ * A place in the store's queue whose waiter has just left without the lock. It decides
+ * whether a writer's place is given up, which lets the readers behind it in.
+ * <p>
+ * That happens only if one read has outlasted the writer's whole wait, as that of a dead
+ * reader does. A stream of writers would otherwise keep all readers out until that read
+ * ends. While readers come and go, the place is kept: they may have entered only because
+ * an earlier place was given up. Yielding to them would let in the next such readers, and
+ * no writer would ever get its turn.
+ */
+final class VacatedPlace {
+
+	private final Contender contender;
+
+	private final Waiter departed;
+
+	VacatedPlace(Contender contender, Waiter departed) {
+		this.contender = contender;
+		this.departed = departed;
+	}
+
+	Contender contender() {
+		return this.contender;
+	}
+
+	/**
+	 * Return whether this is a writer's place behind readers that the next writer may not
+	 * inherit. A fair queue yields to any read, because the heir would overtake the
+	 * readers that came before it.
+	 * <p>
+	 * A writer that was waiting when the place was taken always inherits it. Otherwise
+	 * each one in a long queue would let new readers in, and none would get the lock.
+	 */
+	boolean mustYieldToReaders(Waiter heir) {
+		QueueKey queueKey = this.contender.queueKey();
+		Busy last = this.contender.lastBusy();
+		if (queueKey.permits() > 1 || last == null || !LeaseRequest.isShared(last.holder())) {
+			return false;
+		}
+		boolean cameLater = heir.startedAt() - this.contender.waitsSince() > 0;
+		return cameLater && (queueKey.fair() || hasOneHolderOutlastedTheWaiter(last));
+	}
+
+	/**
+	 * Compare the replies at the beginning and the end of the wait. A quorum has one name
+	 * for all readers, so the time that is left to the holders counts, too. If it has run
+	 * down for about as long as the waiter has waited, no later holder is among them.
+	 */
+	private boolean hasOneHolderOutlastedTheWaiter(Busy last) {
+		Busy atArrival = this.departed.busyAtArrival();
+		Busy first = (atArrival != null) ? atArrival : this.contender.firstBusy();
+		if (first == null) {
+			return false;
+		}
+		if (last.holder().equals(first.holder()) && !last.holder().equals(LeaseRequest.READERS)) {
+			return true;
+		}
+		long arrivedAt = this.departed.startedAt();
+		long waited = this.contender.askedAt(arrivedAt) - arrivedAt;
+		return first.remaining().minus(last.remaining()).toNanos() >= waited - waited / 10;
+	}
+
+}
