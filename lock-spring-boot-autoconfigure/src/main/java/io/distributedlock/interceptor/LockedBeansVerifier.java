@@ -19,6 +19,7 @@ import io.distributedlock.interceptor.selfcall.SelfInvocations;
 import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.aop.Advisor;
 import org.springframework.aop.SpringProxy;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -231,11 +232,16 @@ public final class LockedBeansVerifier
 
 	private static boolean isLocked(Object bean) {
 		Object current = bean;
-		while (current instanceof Advised) {
+		while (current instanceof Advised advised) {
+			for (Advisor advisor : advised.getAdvisors()) {
+				if (advisor instanceof LockAdvisor) {
+					return true;
+				}
+			}
 			current = AopProxyUtils.getSingletonTarget(current);
 		}
 		// An opaque proxy hides its advisors, so it may have the lock
-		return LockAdvisor.findIn(bean) != null || current instanceof SpringProxy;
+		return current instanceof SpringProxy;
 	}
 
 	/**
