@@ -114,7 +114,7 @@ public final class LockedBeansVerifier
 		QuartzJobs.classes(this.beanFactory).forEach((type) -> hasLocks(type, advisor.methods()));
 		List<DeclaredLock> locks = DeclaredLock.allOf(beans.values());
 		problems.addAll(LockedListeners.checkFences(locks, this::takesLocksInCode,
-				this.beanFactory.getBeanProvider(IndependentMethods.class)::getIfUnique));
+				this.beanFactory.getBeanProvider(MethodTransactions.class)::getIfUnique));
 		if (!problems.isEmpty()) {
 			advisor.methods().refuse(problems);
 		}

@@ -128,12 +128,12 @@ final class LockedListeners {
 	 * listener may enter a fenced lock that its publisher holds, so there is only a
 	 * warning if other code could take that lock.
 	 * @param takesLocksInCode whether the application uses {@code LockOperations}
-	 * @param independent supplies the bean that knows which methods suspend a
+	 * @param transactions supplies the bean that knows which methods suspend a
 	 * transaction, or null if the application has no transactions
 	 * @return the listeners that can never run
 	 */
 	static List<InvalidLockDefinitionException> checkFences(List<DeclaredLock> locks, BooleanSupplier takesLocksInCode,
-			Supplier<@Nullable IndependentMethods> independent) {
+			Supplier<@Nullable MethodTransactions> transactions) {
 		Map<Method, String> refused = new LinkedHashMap<>();
 		Set<String> namesOfOthers = new HashSet<>();
 		for (DeclaredLock each : locks) {
@@ -141,7 +141,7 @@ final class LockedListeners {
 			if (lock.spec().isFenced()) {
 				// Locks without a name share their keys, so they count as one name here
 				String name = lock.isUnnamed() ? "" : lock.spec().name();
-				if (runsInCompletedTransaction(each.target(), independent)) {
+				if (runsInCompletedTransaction(each.target(), transactions)) {
 					refused.put(each.target().method(), name);
 				}
 				else {
@@ -163,7 +163,7 @@ final class LockedListeners {
 	}
 
 	private static boolean runsInCompletedTransaction(TargetMethod target,
-			Supplier<@Nullable IndependentMethods> independent) {
+			Supplier<@Nullable MethodTransactions> transactions) {
 		MergedAnnotation<?> listener = MergedAnnotations.from(target.method(), SearchStrategy.TYPE_HIERARCHY)
 			.get(TRANSACTION_LISTENER);
 		// Two kinds of listeners are left alone: with BEFORE_COMMIT, a refusal reaches
@@ -173,7 +173,7 @@ final class LockedListeners {
 				|| listener.getValue("phase").orElseThrow().toString().equals("BEFORE_COMMIT")) {
 			return false;
 		}
-		IndependentMethods methods = independent.get();
+		MethodTransactions methods = transactions.get();
 		return methods != null && !methods.isIndependent(target.method(), target.userClass());
 	}
 

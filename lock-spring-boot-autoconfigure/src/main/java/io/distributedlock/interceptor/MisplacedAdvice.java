@@ -89,11 +89,11 @@ final class MisplacedAdvice implements BeanPostProcessor {
 
 	private final ConfigurableListableBeanFactory beans;
 
-	private final @Nullable IndependentMethods transactions;
+	private final @Nullable MethodTransactions transactions;
 
 	private MisplacedAdvice(ConfigurableListableBeanFactory beans) {
 		this.beans = beans;
-		this.transactions = beans.getBeanProvider(IndependentMethods.class, false).stream().findFirst().orElse(null);
+		this.transactions = beans.getBeanProvider(MethodTransactions.class, false).stream().findFirst().orElse(null);
 	}
 
 	/**
@@ -136,11 +136,13 @@ final class MisplacedAdvice implements BeanPostProcessor {
 
 	private void examine(TargetMethod target, LockedMethod locked, AdviceChain chain, int order) {
 		String method = LockedMethod.describe(target.method());
-		if (locked.isJob() && chain.outside().stream().anyMatch((each) -> begins(each, target, true))) {
+		if (locked.isJob() && chain.outside().stream().anyMatch((each) -> beginsTransaction(each, target, true))) {
 			report(logger, TRANSACTION, TRANSACTION.formatted(method));
 		}
 		// A transaction keeps the lock until it ends, and so covers the advice inside it
-		Stream<Advisor> unlocked = chain.outside().stream().takeWhile((each) -> !begins(each, target, false));
+		Stream<Advisor> unlocked = chain.outside()
+			.stream()
+			.takeWhile((each) -> !beginsTransaction(each, target, false));
 		if (unlocked.anyMatch((each) -> changesCache(each, target))) {
 			report(logger, CACHE, CACHE.formatted(method, order));
 		}
@@ -162,9 +164,9 @@ final class MisplacedAdvice implements BeanPostProcessor {
 		}
 	}
 
-	private boolean begins(Advisor advisor, TargetMethod target, boolean writing) {
+	private boolean beginsTransaction(Advisor advisor, TargetMethod target, boolean writing) {
 		return this.transactions != null && applies(advisor, target)
-				&& this.transactions.begins(advisor, target.method(), target.userClass(), writing);
+				&& this.transactions.beginsTransaction(advisor, target.method(), target.userClass(), writing);
 	}
 
 	private boolean changesCache(Advisor advisor, TargetMethod target) {

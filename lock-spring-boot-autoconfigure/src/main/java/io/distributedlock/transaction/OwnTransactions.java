@@ -6,7 +6,7 @@ import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.interceptor.AdviceChain;
-import io.distributedlock.interceptor.IndependentMethods;
+import io.distributedlock.interceptor.MethodTransactions;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +32,7 @@ import org.springframework.util.function.SingletonSupplier;
  * @hidden
  */
 @InternalApi
-public final class OwnTransactions implements IndependentMethods, AopInfrastructureBean {
+public final class OwnTransactions implements MethodTransactions, AopInfrastructureBean {
 
 	private final SingletonSupplier<Boolean> beginInside;
 
@@ -127,7 +127,7 @@ public final class OwnTransactions implements IndependentMethods, AopInfrastruct
 	}
 
 	@Override
-	public boolean begins(Advisor advisor, Method method, Class<?> targetClass, boolean writing) {
+	public boolean beginsTransaction(Advisor advisor, Method method, Class<?> targetClass, boolean writing) {
 		TransactionDefinition own = begunBy(advisor, method, targetClass);
 		return own != null && !(writing && own.isReadOnly());
 	}

@@ -15,7 +15,7 @@ import org.springframework.aop.Advisor;
  * @hidden
  */
 @InternalApi
-public interface IndependentMethods {
+public interface MethodTransactions {
 
 	/**
 	 * Return whether the whole body of a method runs in a transaction of its own, or in
@@ -34,6 +34,6 @@ public interface IndependentMethods {
 	 * @param writing whether to ignore a read-only transaction
 	 * @return false if it begins none, or is not one of Spring's transaction advisors
 	 */
-	boolean begins(Advisor advisor, Method method, Class<?> targetClass, boolean writing);
+	boolean beginsTransaction(Advisor advisor, Method method, Class<?> targetClass, boolean writing);
 
 }
