@@ -57,8 +57,12 @@ final class MisplacedAdvice implements BeanPostProcessor {
 
 	private static final String ONCE = " Other methods may be affected, too, but this is reported only once.";
 
+	// The remedy moves the transactions, because the lock has no room below the lowest
+	// order
 	private static final String TRANSACTION = "The transaction of job %s begins before its lock, so a run counts as a "
-			+ "success even if its commit fails. " + LockAdvisor.ORDER_OF_TRANSACTIONS + ONCE;
+			+ "success even if its commit fails. Transactions need a higher order than 'distributed-lock.advisor-order', "
+			+ "and an advisor instead of a BeanNameAutoProxyCreator: use the values in "
+			+ "docs/advice-order.md#changing-the-order." + ONCE;
 
 	private static final String CACHE = "%s changes the cache outside its lock, so the next holder can read an old "
 			+ "value. Give @EnableCaching a higher order than 'distributed-lock.advisor-order' (%d), or none, and make the "

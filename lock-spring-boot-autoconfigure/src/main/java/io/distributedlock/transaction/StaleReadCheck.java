@@ -8,7 +8,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 import io.distributedlock.LockSpec;
-import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.transaction.hibernate.HibernateContext;
 import io.distributedlock.transaction.resource.ThreadResources;
@@ -39,8 +38,9 @@ final class StaleReadCheck {
 	private static final boolean MYBATIS_PRESENT = ClassUtils.isPresent("org.mybatis.spring.SqlSessionHolder",
 			StaleReadCheck.class.getClassLoader());
 
-	private static final String TRANSACTION_REMEDY = "Begin the transaction inside the lock: "
-			+ "put the lock on the outermost method that has @Transactional. " + LockAdvisor.IF_ALREADY_OUTERMOST;
+	private static final String TRANSACTION_REMEDY = "Begin the transaction inside the lock, by locking the outermost "
+			+ "@Transactional method. For other causes, such as 'distributed-lock.advisor-order', see "
+			+ "docs/reference/transaction-limitations.md#a-transaction-that-begins-before-the-lock.";
 
 	private static final String SNAPSHOT = "the caller has a transaction in which each read returns the data as of the "
 			+ "first read, without the changes of the last holder. " + TRANSACTION_REMEDY;

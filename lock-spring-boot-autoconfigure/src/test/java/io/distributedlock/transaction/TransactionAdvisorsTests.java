@@ -1,5 +1,7 @@
 package io.distributedlock.transaction;
 
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.Properties;
 import java.util.UUID;
 
@@ -108,14 +110,18 @@ class TransactionAdvisorsTests {
 
 	@Test
 	void messagesNameTheOrderIfTheOwnTransactionBeginsBeforeTheLock() {
+		String page = "docs/reference/transaction-limitations.md";
+		String link = page + "#a-transaction-that-begins-before-the-lock";
 		Orders orders = start(Database.class, Early.class);
 		assertThat(this.log.warnings()).isEmpty();
 		orders.count();
 		assertThat(this.log.warnings()).singleElement()
 			.asString()
-			.contains("protects no data", "'distributed-lock.advisor-order'", "BeanNameAutoProxyCreator");
+			.contains("protects no data", "'distributed-lock.advisor-order'", link);
 		assertThatIllegalStateException().isThrownBy(orders::pay)
-			.withMessageContainingAll("is fenced", "'distributed-lock.advisor-order'", "BeanNameAutoProxyCreator");
+			.withMessageContainingAll("is fenced", "'distributed-lock.advisor-order'", link);
+		assertThat(Path.of("..", page)).content(StandardCharsets.UTF_8)
+			.contains("`distributed-lock.advisor-order`", "BeanNameAutoProxyCreator");
 	}
 
 	@Test

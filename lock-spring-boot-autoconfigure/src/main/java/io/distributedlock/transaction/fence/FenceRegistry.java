@@ -16,7 +16,6 @@ import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockedSection;
-import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 import org.jspecify.annotations.Nullable;
@@ -114,10 +113,9 @@ public final class FenceRegistry {
 				&& find(key) == null) {
 			throw refusal(key, "its caller is in a transaction, which may have read before the fence was in place. "
 					+ "Take the lock before the transaction begins: put the fenced lock on the outermost method that "
-					+ "has @Transactional, and take several fenced locks together. " + LockAdvisor.IF_ALREADY_OUTERMOST
-					+ " Make a listener @Async. Avoid REQUIRES_NEW inside a transaction, as callers that each need "
-					+ "a second connection can use up the pool. In a test that has a transaction, such as a "
-					+ "@DataJpaTest, turn that off with @Transactional(propagation = NOT_SUPPORTED).");
+					+ "has @Transactional. In a test such as a @DataJpaTest, use @Transactional(propagation = NOT_SUPPORTED). "
+					+ "For other causes, such as a listener or 'distributed-lock.advisor-order', see "
+					+ "docs/reference/transaction-limitations.md#a-transaction-that-begins-before-the-lock.");
 		}
 	}
 

@@ -3,7 +3,6 @@ package io.distributedlock.transaction.hibernate;
 import java.util.List;
 import java.util.Optional;
 
-import io.distributedlock.interceptor.LockAdvisor;
 import io.distributedlock.transaction.hibernate.UnconfirmedReload.Finding;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -22,6 +21,11 @@ final class LostUpdateGuard {
 
 	private static final String SWITCH = " If the last write should win, set "
 			+ "'distributed-lock.transaction.lost-update-guard' to false.";
+
+	private static final String SNAPSHOT_REMEDY = "Read the entity inside the lock. Also begin the transaction there, "
+			+ "by locking the outermost @Transactional method, or use READ COMMITTED. For other causes, such as "
+			+ "'distributed-lock.advisor-order', see "
+			+ "docs/reference/transaction-limitations.md#a-transaction-that-begins-before-the-lock.";
 
 	private static final String CAUSES_OF_FORMER_VALUE = "Either a query or another transaction has set it back since, "
 			+ "or the reload has run before the tenant was set, and has read wrong data. In both cases, find the entity "
@@ -183,13 +187,12 @@ final class LostUpdateGuard {
 	}
 
 	private static StaleEntityException lostUpdate(TrackedEntity entity, LockedCall call) {
-		String remedy = call.hasSnapshot()
-				? "Begin the transaction inside the lock, by locking the outermost method that has @Transactional, "
-						+ "or use READ COMMITTED. Read the entity inside the lock. " + LockAdvisor.IF_ALREADY_OUTERMOST
-				: "Read it again inside the lock, by its id (find, findById), before you change it.";
+		String remedy = call.hasSnapshot() ? SNAPSHOT_REMEDY
+				: "Read it again inside the lock, by its id (find, findById), before you change it."
+						+ (entity.type().isVersioned() ? "" : SWITCH);
 		return new StaleEntityException(entity,
-				"was changed inside lock %s, but its data is from before the lock, and the write would undo another writer's change. %s%s"
-					.formatted(call.describe(), remedy, entity.type().isVersioned() ? "" : SWITCH));
+				"was changed inside lock %s, but its data is from before the lock, and the write would undo another writer's change. %s"
+					.formatted(call.describe(), remedy));
 	}
 
 }
