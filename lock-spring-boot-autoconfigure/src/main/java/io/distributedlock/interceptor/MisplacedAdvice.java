@@ -55,6 +55,8 @@ final class MisplacedAdvice implements BeanPostProcessor {
 	private static final Pattern ACCESS_CHECK = Pattern
 		.compile("(?i)secur|auth(?!(?-i:or)(?!i[stz]))|permission|role|access(check|control)");
 
+	private static final String SPRING_SECURITY = "org.springframework.security";
+
 	private static final String ONCE = " Other methods may be affected, too, but this is reported only once.";
 
 	// The remedy moves the transactions, because the lock has no room below the lowest
@@ -69,11 +71,9 @@ final class MisplacedAdvice implements BeanPostProcessor {
 			+ "cache manager transaction-aware. See docs/advice-order.md#changing-the-order." + ONCE;
 
 	private static final String ACCESS = "The fallback of %s skips %s, which runs inside the lock and looks like an "
-			+ "access check. So the fallback can answer a caller without access, even if it repeats the check's annotation. "
-			+ "Move the check to a method of another bean that calls this one. Or, unless it checks the result, give it a "
-			+ "lower order than 'distributed-lock.advisor-order' (%d): use the values in docs/advice-order.md#changing-the-order."
-			+ ONCE + " If it is no access check, or all your fallbacks may answer anyone, nothing needs to be done, "
-			+ "and 'logging.level." + ACCESS_CATEGORY + "=error' silences this warning.";
+			+ "access check. So the fallback can answer a caller without access. Move the check to another bean that "
+			+ "calls this method. To change the order instead ('distributed-lock.advisor-order' is %d), or to silence this "
+			+ "warning, see docs/reference/annotation-limitations.md#a-fallback-that-skips-an-access-check." + ONCE;
 
 	private static final String ASYNC = "%s does its work WITHOUT its lock, because AdviceMode.ASPECTJ puts @Async "
 			+ "inside the lock. Move @Async to a method of another bean that calls this one." + ONCE;
@@ -154,7 +154,7 @@ final class MisplacedAdvice implements BeanPostProcessor {
 		for (Advisor advisor : chain.inside()) {
 			String name = (fallback && applies(advisor, target)) ? nameOf(advisor.getAdvice()) : "";
 			if (ACCESS_CHECK.matcher(name).find()) {
-				report(PrintableLog.of(ACCESS_CATEGORY), name, ACCESS.formatted(method, name, order));
+				report(PrintableLog.of(ACCESS_CATEGORY), name, ACCESS.formatted(method, describeCheck(name), order));
 			}
 			// An application that has moved the lock may want to keep it between attempts
 			if (order == LockAdvisor.DEFAULT_ORDER && retries(advisor, target)) {
@@ -206,6 +206,15 @@ final class MisplacedAdvice implements BeanPostProcessor {
 	private static String nameOf(Advice advice) {
 		return (advice instanceof AbstractAspectJAdvice aspect)
 				? aspect.getAspectJAdviceMethod().getDeclaringClass().getName() : advice.getClass().getName();
+	}
+
+	/**
+	 * Describe an access check for a message. Users know those of Spring Security by
+	 * their annotations, not by the classes of their advice.
+	 */
+	private static String describeCheck(String className) {
+		return className.startsWith(SPRING_SECURITY + ".")
+				? SPRING_SECURITY + " (@PreAuthorize, @PostAuthorize or similar)" : className;
 	}
 
 	private void report(PrintableLog log, String cause, String message) {

@@ -1,6 +1,8 @@
 package io.distributedlock.interceptor;
 
 import java.lang.reflect.Method;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -85,9 +87,13 @@ class MisplacedAdviceTests {
 
 	@Test
 	void warnsOnceOfAnAccessCheckThatFallbacksSkip() {
+		String page = "docs/reference/annotation-limitations.md";
 		assertThat(start(Aspects.class, PermissionAspect.class, Statements.class)).singleElement()
 			.asString()
-			.contains("Statements.statement(", PermissionAspect.class.getName(), ACCESS, "nothing needs to be done");
+			.contains("Statements.statement(", PermissionAspect.class.getName(), ACCESS,
+					"'distributed-lock.advisor-order'", page + "#a-fallback-that-skips-an-access-check");
+		assertThat(Path.of("..", page)).content(StandardCharsets.UTF_8)
+			.contains("nothing needs to be done", "logging.level.io.distributedlock.interceptor.access=error");
 		assertThat(statementWhileBusy()).isEqualTo("stored");
 	}
 

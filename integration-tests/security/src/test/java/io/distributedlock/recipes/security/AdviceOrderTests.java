@@ -119,6 +119,13 @@ class AdviceOrderTests {
 	}
 
 	@Test
+	void warningNamesTheAnnotationsOfSpringSecurityInsteadOfItsInterceptor(CapturedOutput output) {
+		start(LOCK_BEFORE_SEATA, Wallets.class);
+		assertThat(output).contains("skips org.springframework.security (@PreAuthorize, @PostAuthorize or similar),")
+			.doesNotContain("DeferringMethodInterceptor");
+	}
+
+	@Test
 	void checkInACallingBeanPrecedesAnyLock() {
 		this.context.register(Wallets.class);
 		Counter counter = start(LOCK_BEFORE_SEATA, Counter.class);
