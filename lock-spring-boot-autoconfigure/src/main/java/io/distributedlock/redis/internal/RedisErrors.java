@@ -296,7 +296,7 @@ public final class RedisErrors {
 	 * @return whether another node has the key
 	 */
 	public static boolean isMoved(Throwable failure) {
-		return "MOVED".equals(code(String.valueOf(failure.getMessage())));
+		return "MOVED".equals(code(failure.getMessage()));
 	}
 
 	/**
@@ -359,7 +359,10 @@ public final class RedisErrors {
 	/**
 	 * Return the first known error code in a message, or an empty string.
 	 */
-	private static String code(String message) {
+	private static String code(@Nullable String message) {
+		if (message == null) {
+			return "";
+		}
 		Matcher words = WORD.matcher(message);
 		while (words.find()) {
 			if (TEMPORARY.contains(words.group()) || REMEDIES.containsKey(words.group())) {
