@@ -19,10 +19,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends the requests of calls with a lock token, and blocks until the reply or until the
  * {@link Retries#timeout timeout} of the call.
- *
- * @param store the store of the locks
  */
-record TokenRequests(LockStore store) {
+final class TokenRequests {
+
+	private final LockStore store;
+
+	TokenRequests(LockStore store) {
+		this.store = store;
+	}
 
 	LockState inspect(String key, Retries retries) {
 		return await(this.store.inspect(key), retries);

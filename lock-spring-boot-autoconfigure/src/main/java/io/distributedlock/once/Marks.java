@@ -2,10 +2,8 @@ package io.distributedlock.once;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -18,9 +16,7 @@ import io.distributedlock.DuplicateCallException;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
-import io.distributedlock.LockSpec;
 import io.distributedlock.engine.LockTemplate;
-import io.distributedlock.engine.Retries;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.once.OnceFor.Mark;
 import org.jspecify.annotations.Nullable;
@@ -87,10 +83,7 @@ public final class Marks {
 		LockOperations locks = this.operations.get();
 		long start = System.nanoTime();
 		if (locks instanceof LockTemplate template) {
-			Comparator<LockSpec> byWaitTime = Comparator
-				.comparing((lock) -> Objects.requireNonNullElse(lock.waitTime(), template.defaultWaitTime()));
-			Retries retries = template.retries(marks.stream().map(Mark::lock).min(byWaitTime).orElseThrow());
-			return new StoreLooks(this, template, marks, start, retries);
+			return new StoreLooks(this, template, marks, start);
 		}
 		return (leases) -> find(marks, leases, start, (mark) -> probe(locks, mark));
 	}

@@ -1,14 +1,17 @@
 package io.distributedlock.once;
 
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 
 import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockLease;
+import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.Retries;
@@ -22,20 +25,34 @@ import org.jspecify.annotations.Nullable;
 /**
  * The {@link Looks} of a call with our own locks, whose store can be read. Reading
  * changes nothing, so the look under the locks is retried.
- *
- * @param store the marks of the application
- * @param template the locks
- * @param marks the marks of the call
- * @param start when the call began, by {@link System#nanoTime()}
- * @param retries the retries of the call, for the shortest of its wait times
  */
-record StoreLooks(Marks store, LockTemplate template, List<Mark> marks, long start, Retries retries) implements Looks {
+final class StoreLooks implements Looks {
 
 	/**
 	 * How long the look before the lock may take. It may fail, because the look under the
 	 * lock decides. In an outage, it must not cost a caller much more than its wait time.
 	 */
 	private static final Duration TIMEOUT_BEFORE_LOCK = Duration.ofMillis(250);
+
+	private final Marks store;
+
+	private final LockTemplate template;
+
+	private final List<Mark> marks;
+
+	private final long start;
+
+	private final Retries retries;
+
+	StoreLooks(Marks store, LockTemplate template, List<Mark> marks, long start) {
+		this.store = store;
+		this.template = template;
+		this.marks = marks;
+		this.start = start;
+		Comparator<LockSpec> byWaitTime = Comparator
+			.comparing((lock) -> Objects.requireNonNullElse(lock.waitTime(), template.defaultWaitTime()));
+		this.retries = template.retries(marks.stream().map(Mark::lock).min(byWaitTime).orElseThrow());
+	}
 
 	@Override
 	public CompletableFuture<Void> beforeLock() {

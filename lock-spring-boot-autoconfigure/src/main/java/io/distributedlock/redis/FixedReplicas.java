@@ -7,15 +7,27 @@ import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 
 /**
  * Requires the number of replicas that {@code min-replicas} names.
- *
- * @param required that number, and how long to wait for them
  */
-record FixedReplicas(RequiredReplicas required) implements ReplicaPolicy {
+final class FixedReplicas implements ReplicaPolicy {
+
+	private final RequiredReplicas required;
+
+	/**
+	 * Create the policy.
+	 * @param required that number, and how long to wait for them
+	 */
+	FixedReplicas(RequiredReplicas required) {
+		this.required = required;
+	}
+
+	int count() {
+		return this.required.count();
+	}
 
 	@Override
 	public CompletionStage<WaitResult> await(String server, RedisClusterAsyncCommands<byte[], byte[]> commands,
 			long millis) {
-		int count = this.required.count();
+		int count = count();
 		return commands.waitForReplication(count, millis)
 			.thenApply((confirmed) -> new WaitResult(count, millis, confirmed, count, Requirement.MINIMUM));
 	}

@@ -16,14 +16,22 @@ import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 
 /**
  * Renews many leases with few calls.
- *
- * @param session the connections of the store
- * @param keys the keys in Redis
- * @param movingSlot takes over while a slot migrates
  */
-record LeaseRenewer(RedisSession session, RedisKeys keys, MovingSlot movingSlot) {
+final class LeaseRenewer {
 
 	private static final LuaScript RENEW = LuaScript.load("renew.lua");
+
+	private final RedisSession session;
+
+	private final RedisKeys keys;
+
+	private final MovingSlot movingSlot;
+
+	LeaseRenewer(RedisSession session, RedisKeys keys, MovingSlot movingSlot) {
+		this.session = session;
+		this.keys = keys;
+		this.movingSlot = movingSlot;
+	}
 
 	CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
 		return this.session.inEachSlot(requests, this::renewInOneSlot, (failure) -> RenewReply.UNKNOWN);

@@ -12,11 +12,17 @@ import io.lettuce.core.ScriptOutputType;
 
 /**
  * Keeps the records of scheduled jobs on one Redis.
- *
- * @param session returns the connections of the running store
- * @param keys the keys in Redis
  */
-record RedisJobRecords(Supplier<RedisSession> session, RedisKeys keys) implements JobRecordStore {
+final class RedisJobRecords implements JobRecordStore {
+
+	private final Supplier<RedisSession> session;
+
+	private final RedisKeys keys;
+
+	RedisJobRecords(Supplier<RedisSession> session, RedisKeys keys) {
+		this.session = session;
+		this.keys = keys;
+	}
 
 	@Override
 	public CompletionStage<Snapshot> read(String key) {

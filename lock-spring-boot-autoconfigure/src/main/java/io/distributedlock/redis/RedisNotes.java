@@ -15,11 +15,17 @@ import io.lettuce.core.ScriptOutputType;
 
 /**
  * Keeps the notes about callers on one Redis.
- *
- * @param session returns the connections of the running store
- * @param keys the keys in Redis
  */
-record RedisNotes(Supplier<RedisSession> session, RedisKeys keys) implements NoteStore {
+final class RedisNotes implements NoteStore {
+
+	private final Supplier<RedisSession> session;
+
+	private final RedisKeys keys;
+
+	RedisNotes(Supplier<RedisSession> session, RedisKeys keys) {
+		this.session = session;
+		this.keys = keys;
+	}
 
 	@Override
 	public CompletionStage<?> write(Map<String, Note> notes, Duration ttl) {

@@ -20,20 +20,77 @@ import org.jspecify.annotations.Nullable;
 /**
  * The connections of a {@link RedisLockStore} from startup to shutdown, and the ways to
  * run a script on them.
- *
- * @param factory makes the connections
- * @param connection carries all commands
- * @param batcher sends acquisitions and releases
- * @param slots splits requests for a Cluster
- * @param hints receives messages
- * @param hintCheck finds out whether they arrive, or null in a Cluster, where all nodes
- * are subscribed by their own addresses
- * @param checks finds out what the server supports
- * @param guard waits for replicas, or null if none are required
  */
-record RedisSession(LockConnectionFactory factory, LockConnection<RedisServers> connection, CommandBatcher batcher,
-		ClusterSlots slots, HintSubscription hints, @Nullable HintCheck hintCheck, ServerChecks checks,
-		@Nullable ReplicationGuard guard) {
+final class RedisSession {
+
+	private final LockConnectionFactory factory;
+
+	private final LockConnection<RedisServers> connection;
+
+	private final CommandBatcher batcher;
+
+	private final ClusterSlots slots;
+
+	private final HintSubscription hints;
+
+	private final @Nullable HintCheck hintCheck;
+
+	private final ServerChecks checks;
+
+	private final @Nullable ReplicationGuard guard;
+
+	/**
+	 * Create a session.
+	 * @param factory makes the connections
+	 * @param connection carries all commands
+	 * @param batcher sends acquisitions and releases
+	 * @param slots splits requests for a Cluster
+	 * @param hints receives messages
+	 * @param hintCheck finds out whether they arrive, or null in a Cluster, where all
+	 * nodes are subscribed by their own addresses
+	 * @param checks finds out what the server supports
+	 * @param guard waits for replicas, or null if none are required
+	 */
+	RedisSession(LockConnectionFactory factory, LockConnection<RedisServers> connection, CommandBatcher batcher,
+			ClusterSlots slots, HintSubscription hints, @Nullable HintCheck hintCheck, ServerChecks checks,
+			@Nullable ReplicationGuard guard) {
+		this.factory = factory;
+		this.connection = connection;
+		this.batcher = batcher;
+		this.slots = slots;
+		this.hints = hints;
+		this.hintCheck = hintCheck;
+		this.checks = checks;
+		this.guard = guard;
+	}
+
+	LockConnectionFactory factory() {
+		return this.factory;
+	}
+
+	LockConnection<RedisServers> connection() {
+		return this.connection;
+	}
+
+	CommandBatcher batcher() {
+		return this.batcher;
+	}
+
+	HintSubscription hints() {
+		return this.hints;
+	}
+
+	@Nullable HintCheck hintCheck() {
+		return this.hintCheck;
+	}
+
+	ServerChecks checks() {
+		return this.checks;
+	}
+
+	@Nullable ReplicationGuard guard() {
+		return this.guard;
+	}
 
 	<T, R> CompletionStage<R> run(LuaScript script, ScriptOutputType output, Function<T, R> reader, byte[][] keys,
 			byte[]... arguments) {

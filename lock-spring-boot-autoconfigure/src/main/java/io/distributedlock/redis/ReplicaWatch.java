@@ -118,7 +118,7 @@ final class ReplicaWatch implements ReplicaPolicy {
 	public CompletionStage<WaitResult> await(String server, RedisClusterAsyncCommands<byte[], byte[]> commands,
 			long millis) {
 		Primary primary = primary(this.connection.get(), server);
-		int least = this.minimum.required().count();
+		int least = this.minimum.count();
 		int asked = Math.max(least, primary.replicas.count(System.nanoTime()));
 		long timeout = primary.replicas.missesReplica() ? Math.min(millis, SHORT_WAIT_MILLIS) : millis;
 		return update(primary, commands).thenCombine(nameSetting("WAIT", commands.waitForReplication(asked, timeout)),

@@ -19,17 +19,43 @@ import org.springframework.data.redis.connection.RedisConfiguration;
 /**
  * Sets up a {@link RedisSession} when a {@link RedisLockStore} starts: creates its parts,
  * and sets the callbacks through which they learn of lost and replaced connections.
- *
- * @param settings tells which Redis to connect to, and how
- * @param keys names the keys
- * @param scripts acquire and release locks
- * @param movingSlot does that while a slot of a Cluster migrates
- * @param replicas the lowest number of replicas that must have a lock
- * @param waitForReplicas whether all replicas must have it
- * @param recent the releases to repeat on a new primary
  */
-record SessionWiring(RedisConnectionSettings settings, RedisKeys keys, LockScripts scripts, MovingSlot movingSlot,
-		RequiredReplicas replicas, boolean waitForReplicas, RecentReleases recent) {
+final class SessionWiring {
+
+	private final RedisConnectionSettings settings;
+
+	private final RedisKeys keys;
+
+	private final LockScripts scripts;
+
+	private final MovingSlot movingSlot;
+
+	private final RequiredReplicas replicas;
+
+	private final boolean waitForReplicas;
+
+	private final RecentReleases recent;
+
+	/**
+	 * Create the wiring of a store.
+	 * @param settings tells which Redis to connect to, and how
+	 * @param keys names the keys
+	 * @param scripts acquire and release locks
+	 * @param movingSlot does that while a slot of a Cluster migrates
+	 * @param replicas the lowest number of replicas that must have a lock
+	 * @param waitForReplicas whether all replicas must have it
+	 * @param recent the releases to repeat on a new primary
+	 */
+	SessionWiring(RedisConnectionSettings settings, RedisKeys keys, LockScripts scripts, MovingSlot movingSlot,
+			RequiredReplicas replicas, boolean waitForReplicas, RecentReleases recent) {
+		this.settings = settings;
+		this.keys = keys;
+		this.scripts = scripts;
+		this.movingSlot = movingSlot;
+		this.replicas = replicas;
+		this.waitForReplicas = waitForReplicas;
+		this.recent = recent;
+	}
 
 	/**
 	 * Begin to connect.

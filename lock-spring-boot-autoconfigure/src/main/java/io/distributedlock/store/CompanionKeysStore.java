@@ -382,7 +382,13 @@ public final class CompanionKeysStore implements LockStore {
 	/**
 	 * Turns messages about former keys into messages for the owners of their locks.
 	 */
-	private record TranslatingListener(StoreListener engine) implements StoreListener {
+	private static final class TranslatingListener implements StoreListener {
+
+		private final StoreListener engine;
+
+		TranslatingListener(StoreListener engine) {
+			this.engine = engine;
+		}
 
 		@Override
 		public void hinted(String owner) {

@@ -125,7 +125,16 @@ final class ReactiveTransactionLocks implements TransactionSynchronization {
 		return Mono.defer(() -> this.endIsRegistered ? Mono.empty() : Mono.fromCompletionStage(this.scope::end));
 	}
 
-	private record End(SubscriptionScope scope, Disposable watch) implements TransactionSynchronization {
+	private static final class End implements TransactionSynchronization {
+
+		private final SubscriptionScope scope;
+
+		private final Disposable watch;
+
+		End(SubscriptionScope scope, Disposable watch) {
+			this.scope = scope;
+			this.watch = watch;
+		}
 
 		@Override
 		public Mono<Void> afterCompletion(int status) {

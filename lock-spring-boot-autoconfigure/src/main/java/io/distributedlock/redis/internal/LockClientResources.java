@@ -108,16 +108,36 @@ public final class LockClientResources {
 	/**
 	 * Adds a {@link SilenceHandler} and a {@link NoReplayHandler} to each connection, and
 	 * replaces Netty's blocking resolver.
-	 *
-	 * @param application the customizer of the application
-	 * @param limits the time limits
-	 * @param cluster whether to let commands share a packet, too
-	 * @param warm whether a connection has been made. The first one is slow, as it loads
-	 * classes
-	 * @param loaderRepair gives the current thread a usable class loader
 	 */
-	private record Handlers(NettyCustomizer application, TimeLimits limits, boolean cluster, AtomicBoolean warm,
-			Runnable loaderRepair) implements NettyCustomizer {
+	private static final class Handlers implements NettyCustomizer {
+
+		private final NettyCustomizer application;
+
+		private final TimeLimits limits;
+
+		private final boolean cluster;
+
+		private final AtomicBoolean warm;
+
+		private final Runnable loaderRepair;
+
+		/**
+		 * Create the customizer.
+		 * @param application the customizer of the application
+		 * @param limits the time limits
+		 * @param cluster whether to let commands share a packet, too
+		 * @param warm whether a connection has been made. The first one is slow, as it
+		 * loads classes
+		 * @param loaderRepair gives the current thread a usable class loader
+		 */
+		Handlers(NettyCustomizer application, TimeLimits limits, boolean cluster, AtomicBoolean warm,
+				Runnable loaderRepair) {
+			this.application = application;
+			this.limits = limits;
+			this.cluster = cluster;
+			this.warm = warm;
+			this.loaderRepair = loaderRepair;
+		}
 
 		@Override
 		public void afterBootstrapInitialized(Bootstrap bootstrap) {

@@ -11,11 +11,22 @@ import io.netty.util.concurrent.EventExecutor;
  * Sends commands in the order of their calls, whichever threads make them. Lettuce's I/O
  * thread would send its own commands at once, while those of other threads wait in its
  * queue. A release could then overtake a request, whose vote would stay on the node.
- *
- * @param ioThread the I/O thread of the connection
- * @param sender decides whether a command is sent
  */
-record OrderedSender(EventExecutor ioThread, ScriptCall.Sender sender) implements ScriptCall.Sender {
+final class OrderedSender implements ScriptCall.Sender {
+
+	private final EventExecutor ioThread;
+
+	private final ScriptCall.Sender sender;
+
+	/**
+	 * Create an instance.
+	 * @param ioThread the I/O thread of the connection
+	 * @param sender decides whether a command is sent
+	 */
+	OrderedSender(EventExecutor ioThread, ScriptCall.Sender sender) {
+		this.ioThread = ioThread;
+		this.sender = sender;
+	}
 
 	@Override
 	public <T> CompletionStage<T> send(Supplier<CompletionStage<T>> command) {

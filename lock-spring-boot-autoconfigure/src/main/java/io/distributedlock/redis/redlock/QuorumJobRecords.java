@@ -15,12 +15,16 @@ import io.distributedlock.store.JobRecordStore;
  * The records of scheduled jobs on a quorum. A write needs a majority on which the owner
  * holds the lock. A read takes the highest version of a majority, so it meets the last
  * write.
- *
- * @param running returns the quorum of the running store
  */
-record QuorumJobRecords(Supplier<Quorum> running) implements JobRecordStore {
+final class QuorumJobRecords implements JobRecordStore {
 
 	private static final String ANY_OWNER = "";
+
+	private final Supplier<Quorum> running;
+
+	QuorumJobRecords(Supplier<Quorum> running) {
+		this.running = running;
+	}
 
 	@Override
 	public CompletionStage<Snapshot> read(String key) {

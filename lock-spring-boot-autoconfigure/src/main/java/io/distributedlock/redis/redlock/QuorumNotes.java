@@ -17,10 +17,14 @@ import io.distributedlock.store.NoteStore;
 /**
  * Keeps the notes about callers on a quorum. A note is written to all nodes, and read
  * from a majority.
- *
- * @param running returns the quorum of the running store
  */
-record QuorumNotes(Supplier<Quorum> running) implements NoteStore {
+final class QuorumNotes implements NoteStore {
+
+	private final Supplier<Quorum> running;
+
+	QuorumNotes(Supplier<Quorum> running) {
+		this.running = running;
+	}
 
 	@Override
 	public CompletionStage<?> write(Map<String, Note> notes, Duration ttl) {

@@ -8,11 +8,22 @@ import org.hibernate.resource.transaction.spi.TransactionObserver;
  * Runs an action once, between the flush of Hibernate's commit and the commit of the
  * connection. Spring has no such callback, and an extra flush would write some entities
  * twice.
- *
- * @param coordinator the coordinator that has this observer
- * @param action the action, which prevents the commit by throwing an exception
  */
-record LastStepOfCommit(TransactionCoordinator coordinator, Runnable action) implements TransactionObserver {
+final class LastStepOfCommit implements TransactionObserver {
+
+	private final TransactionCoordinator coordinator;
+
+	private final Runnable action;
+
+	/**
+	 * Create the step.
+	 * @param coordinator the coordinator that has this observer
+	 * @param action the action, which prevents the commit by throwing an exception
+	 */
+	LastStepOfCommit(TransactionCoordinator coordinator, Runnable action) {
+		this.coordinator = coordinator;
+		this.action = action;
+	}
 
 	@Override
 	public void afterBegin() {

@@ -6,10 +6,18 @@ import jakarta.transaction.Synchronization;
  * Runs an action before JTA commits. It follows Hibernate's flush if JTA calls its
  * synchronizations in the order of their registration. A {@link LastStepOfCommit} would
  * not do, because under JTA, Hibernate calls no observer once its factory is closed.
- *
- * @param action the action, which prevents the commit by throwing an exception
  */
-record LastStepOfJtaCommit(Runnable action) implements Synchronization {
+final class LastStepOfJtaCommit implements Synchronization {
+
+	private final Runnable action;
+
+	/**
+	 * Create the step.
+	 * @param action the action, which prevents the commit by throwing an exception
+	 */
+	LastStepOfJtaCommit(Runnable action) {
+		this.action = action;
+	}
 
 	@Override
 	public void beforeCompletion() {

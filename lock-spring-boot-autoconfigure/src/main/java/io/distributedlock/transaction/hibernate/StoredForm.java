@@ -39,12 +39,8 @@ import org.springframework.util.ConcurrentReferenceHashMap;
  * The values alone do not tell: 10.4 becomes 10 in an integer column, and also when
  * another writer subtracts 0.4. So if they could be the same, the database is asked for
  * the type of the column.
- *
- * @param session has the connection
- * @param table the table of all columns, or null if each mapping names its own
- * @param inDoubt the result for values that cannot be compared
  */
-record StoredForm(SessionImplementor session, @Nullable String table, boolean inDoubt) {
+final class StoredForm {
 
 	private static final int MILLIS = 3;
 
@@ -58,6 +54,24 @@ record StoredForm(SessionImplementor session, @Nullable String table, boolean in
 
 	private static final Map<SelectableMapping, Column> COLUMNS = new ConcurrentReferenceHashMap<>(4,
 			ConcurrentReferenceHashMap.ReferenceType.WEAK);
+
+	private final SessionImplementor session;
+
+	private final @Nullable String table;
+
+	private final boolean inDoubt;
+
+	/**
+	 * Create a comparison.
+	 * @param session has the connection
+	 * @param table the table of all columns, or null if each mapping names its own
+	 * @param inDoubt the result for values that cannot be compared
+	 */
+	StoredForm(SessionImplementor session, @Nullable String table, boolean inDoubt) {
+		this.session = session;
+		this.table = table;
+		this.inDoubt = inDoubt;
+	}
 
 	/**
 	 * Return whether the database stores the first of two different values as the second.
