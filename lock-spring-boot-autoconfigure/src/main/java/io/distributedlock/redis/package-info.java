@@ -17,10 +17,11 @@
  * <li><b>Confirm.</b> If replicas are required, a grant waits for them, as told below.
  * </ol>
  * <p>
- * {@code RedisNotes}, {@code RedisJobRecords} and, for exclusive locks, the
- * {@code LeaseRenewer} bypass that queue. In a Cluster, {@code ClusterSlots} splits a
- * request about many locks by slot, and {@code MovingSlot} takes over while a slot
- * migrates.
+ * Of the other requests, only those that keep or renew a shared lock use that queue. The
+ * rest bypass it: keeping an exclusive lock or renewing it in the {@code LeaseRenewer},
+ * marks, transfers, inspections, forced releases, {@code RedisNotes} and
+ * {@code RedisJobRecords}. In a Cluster, {@code ClusterSlots} splits a request about many
+ * locks by slot, and {@code MovingSlot} takes over while a slot migrates.
  * <p>
  * <b>Connections.</b> At startup, {@code SessionWiring} creates a {@code RedisSession},
  * which owns all connections until the store stops. The {@code LockConnectionFactory}
