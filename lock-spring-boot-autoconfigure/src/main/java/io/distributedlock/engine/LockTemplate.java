@@ -406,8 +406,8 @@ public class LockTemplate implements LockOperations, SmartLifecycle, DisposableB
 	 * @hidden
 	 */
 	@InternalApi
-	public UnusedLeases unusedLeases(LockSpec mark, Collection<LockLease> leases) {
-		return new UnusedLeases(this.lifecycle.engine(mark), this.clock, leases);
+	public LeasesBeforeWork leasesBeforeWork(LockSpec mark, Collection<LockLease> leases) {
+		return new LeasesBeforeWork(this.lifecycle.engine(mark), this.clock, leases);
 	}
 
 	/**

@@ -233,7 +233,7 @@ final class LockTokenExchange {
 			if (!this.requests.renew(List.of(request), 0, retries)) {
 				throw invalid(key);
 			}
-			if (retries.haveBegun() && isSpent(options, this.clock.nanoTime() - sentAt)) {
+			if (retries.isRetrying() && isSpent(options, this.clock.nanoTime() - sentAt)) {
 				throw TokenRequests.unavailable(key, "the late replies of the store have used up too much of the lease",
 						null);
 			}
@@ -251,7 +251,8 @@ final class LockTokenExchange {
 	 */
 	private static boolean isSpent(QueueKey options, long passed) {
 		Duration limit = options.limit();
-		return passed > options.ttl().toNanos() / 2 || (limit != null && UnusedLeases.isSpent(passed, limit.toNanos()));
+		return passed > options.ttl().toNanos() / 2
+				|| (limit != null && LeasesBeforeWork.isSpent(passed, limit.toNanos()));
 	}
 
 	void extend(LockSpec wanted, LockToken token, Duration ttl) {

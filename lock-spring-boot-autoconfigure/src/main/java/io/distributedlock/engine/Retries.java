@@ -87,7 +87,7 @@ public final class Retries {
 	 * @return the timeout of the next request
 	 */
 	public Duration timeout() {
-		long overdue = haveBegun() ? Math.max(-timeLeft(), 0) : 0;
+		long overdue = isRetrying() ? Math.max(-timeLeft(), 0) : 0;
 		return this.responseTimeout.minusNanos(Math.min(overdue, this.responseTimeout.toNanos()));
 	}
 
@@ -95,7 +95,7 @@ public final class Retries {
 	 * Return whether an attempt of this call has failed, and is followed by another.
 	 * @return false during the first attempt
 	 */
-	public boolean haveBegun() {
+	public boolean isRetrying() {
 		return this.failure != null;
 	}
 
@@ -151,7 +151,7 @@ public final class Retries {
 
 	private void attempt(Supplier<CompletionStage<Void>> step, BooleanSupplier intact,
 			CompletableFuture<Void> outcome) {
-		RuntimeException reason = haveBegun() ? reasonToGiveUp(intact) : null;
+		RuntimeException reason = isRetrying() ? reasonToGiveUp(intact) : null;
 		if (reason != null) {
 			outcome.completeExceptionally(reason);
 			return;

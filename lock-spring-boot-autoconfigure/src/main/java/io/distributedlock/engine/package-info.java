@@ -70,8 +70,8 @@
  * <li>{@code LockTokenExchange} turns a lease into a lock token, and each use of it into
  * a lease.
  * <li>{@code Retries} repeats the steps of a call that are no acquisition, such as those
- * with a lock token, when the store fails. {@code UnusedLeases} then decides whether the
- * method may still begin.
+ * with a lock token, when the store fails. {@code LeasesBeforeWork} then decides whether
+ * the method may still begin.
  * <li>When the store is slow or down, a {@code Backlog} holds requests back,
  * {@code BackgroundReleases} repeats releases, and {@code StoreHealth} tells an outage
  * from a short failure.

@@ -15,7 +15,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.engine.Retries;
-import io.distributedlock.engine.UnusedLeases;
+import io.distributedlock.engine.LeasesBeforeWork;
 import io.distributedlock.internal.FutureWaits;
 import io.distributedlock.internal.Futures;
 import io.distributedlock.internal.LockTimer;
@@ -71,17 +71,17 @@ final class StoreLooks implements Looks {
 
 	@Override
 	public CompletableFuture<Void> underLock(Map<String, LockLease> leases) {
-		UnusedLeases unused = this.template.unusedLeases(this.marks.get(0).spec(), leases.values());
-		return this.retries.repeatAsync(() -> attempt(leases, unused), unused::areIntact);
+		LeasesBeforeWork held = this.template.leasesBeforeWork(this.marks.get(0).spec(), leases.values());
+		return this.retries.repeatAsync(() -> attempt(leases, held), held::areIntact);
 	}
 
 	@Override
 	public void underLockOnThread(Map<String, LockLease> leases) {
-		UnusedLeases unused = this.template.unusedLeases(this.marks.get(0).spec(), leases.values());
+		LeasesBeforeWork held = this.template.leasesBeforeWork(this.marks.get(0).spec(), leases.values());
 		this.retries.repeat(() -> {
-			FutureWaits.joinStep(attempt(leases, unused));
+			FutureWaits.joinStep(attempt(leases, held));
 			return true;
-		}, unused::areIntact);
+		}, held::areIntact);
 	}
 
 	@Override
@@ -89,13 +89,13 @@ final class StoreLooks implements Looks {
 		this.retries.cancel();
 	}
 
-	private CompletableFuture<Void> attempt(Map<String, LockLease> leases, UnusedLeases unused) {
+	private CompletableFuture<Void> attempt(Map<String, LockLease> leases, LeasesBeforeWork held) {
 		CompletableFuture<Void> look = this.store.find(this.marks, leases, this.start,
 				(mark) -> inTime(read(mark), mark));
 		Mark first = this.marks.get(0);
 		// The confirmation comes last, so that it proves that the look was under the
 		// locks
-		return this.retries.haveBegun() ? look.thenCompose((none) -> inTime(unused.confirm(first.lock().key()), first))
+		return this.retries.isRetrying() ? look.thenCompose((none) -> inTime(held.confirm(first.lock().key()), first))
 				: look;
 	}
 

@@ -410,10 +410,10 @@ class RetriesTests {
 		this.locks.execute(LockSpec.of("former"),
 				(outer) -> this.locks.execute(KeySpellings.add(LockSpec.of("current"), List.of("former")), (lease) -> {
 					KeySpellings.partsOf(lease).forEach(parts::add);
-					UnusedLeases unused = this.locks.unusedLeases(SPEC, List.of(lease));
-					assertThat(unused.confirm("current")).succeedsWithin(HOUR);
+					LeasesBeforeWork held = this.locks.leasesBeforeWork(SPEC, List.of(lease));
+					assertThat(held.confirm("current")).succeedsWithin(HOUR);
 					afterLossOf(lostKey);
-					return assertThat(unused.confirm("current")).failsWithin(HOUR);
+					return assertThat(held.confirm("current")).failsWithin(HOUR);
 				}));
 		assertThat(parts).hasSize(2);
 	}

@@ -36,8 +36,7 @@ final class QuorumJobRecords implements JobRecordStore {
 		Quorum quorum = this.running.get();
 		Function<String, ScriptCall<?, Long>> writeAs = (holder) -> ScriptCall.number(JobScripts.WRITE,
 				quorum.scripts().keys().job(key), JobScripts.arguments(holder, version, text, ttl));
-		// As for a release, the result is whether the owner held the lock on a majority
-		return Release.onConnectedNodes(quorum, writeAs.apply(owner)).thenApply((held) -> {
+		return HolderRequest.onConnectedNodes(quorum, writeAs.apply(owner)).thenApply((held) -> {
 			if (held) {
 				// Copy the record to the other nodes, so that it survives a node that
 				// restarts empty. Instances fire together, so the owner often holds

@@ -231,7 +231,7 @@ public final class RedlockLockStore implements LockStore, AopInfrastructureBean 
 				node.removeLater(leftover);
 			}
 		}
-		return new Release(quorum, connected).start(quorum.times().patience(request.ttl()),
+		return new HolderRequest(quorum, connected).start(quorum.times().patience(request.ttl()),
 				(node) -> node.remove(leftover));
 	}
 
@@ -244,7 +244,7 @@ public final class RedlockLockStore implements LockStore, AopInfrastructureBean 
 	public CompletionStage<Boolean> keep(LeaseRequest request) {
 		Quorum quorum = running();
 		quorum.owners().end(request);
-		return Release.onConnectedNodes(quorum, quorum.scripts().keep(request));
+		return HolderRequest.onConnectedNodes(quorum, quorum.scripts().keep(request));
 	}
 
 	/**
@@ -255,7 +255,7 @@ public final class RedlockLockStore implements LockStore, AopInfrastructureBean 
 	@Override
 	public CompletionStage<Boolean> keepAfterUse(LeaseRequest request, LeaseRequest useKey) {
 		Quorum quorum = running();
-		return Release.onConnectedNodes(quorum, quorum.scripts().keepAfterUse(request, useKey));
+		return HolderRequest.onConnectedNodes(quorum, quorum.scripts().keepAfterUse(request, useKey));
 	}
 
 	/**
@@ -272,7 +272,7 @@ public final class RedlockLockStore implements LockStore, AopInfrastructureBean 
 			throw refused;
 		}
 		quorum.owners().end(request);
-		return Release.onConnectedNodes(quorum, quorum.scripts().transfer(request, successor));
+		return HolderRequest.onConnectedNodes(quorum, quorum.scripts().transfer(request, successor));
 	}
 
 	@Override

@@ -112,7 +112,7 @@ class RestartGuardIntegrationTests {
 		restartFirstNode();
 		beatUntilFirstNodeIsInQuarantine();
 		Leftover release = this.quorum.scripts().release(new LeaseRequest("k", "holder", TTL));
-		CompletionStage<Boolean> held = new Release(this.quorum, this.quorum.connected()).start(TTL.toNanos(),
+		CompletionStage<Boolean> held = new HolderRequest(this.quorum, this.quorum.connected()).start(TTL.toNanos(),
 				(node) -> node.remove(release));
 		assertThatThrownBy(held.toCompletableFuture()::join).hasCauseInstanceOf(LockStoreUnavailableException.class);
 	}

@@ -25,7 +25,7 @@ import io.distributedlock.store.RenewReply;
  * @hidden
  */
 @InternalApi
-public final class UnusedLeases {
+public final class LeasesBeforeWork {
 
 	private final LockEngine engine;
 
@@ -35,7 +35,7 @@ public final class UnusedLeases {
 
 	private final long stepStartedAt;
 
-	UnusedLeases(LockEngine engine, LockClock clock, Collection<LockLease> leases) {
+	LeasesBeforeWork(LockEngine engine, LockClock clock, Collection<LockLease> leases) {
 		this.engine = engine;
 		this.clock = clock;
 		this.leases = leases;

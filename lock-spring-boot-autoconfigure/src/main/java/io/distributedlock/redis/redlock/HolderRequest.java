@@ -7,13 +7,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * Release of a lock on all nodes. A majority decides whether the owner held it.
+ * A request that a node carries out only for the holder of a lock: to release, keep or
+ * transfer it, or to write its job record. A majority decides whether the owner held it.
  */
-final class Release extends Ballot<Long> {
+final class HolderRequest extends Ballot<Long> {
 
 	private final CompletableFuture<Boolean> result = new CompletableFuture<>();
 
-	Release(Quorum quorum, List<NodeConnection> asked) {
+	HolderRequest(Quorum quorum, List<NodeConnection> asked) {
 		super(quorum, asked);
 	}
 
@@ -21,16 +22,16 @@ final class Release extends Ballot<Long> {
 	 * Run a script on all connected nodes, and return whether a majority had the lock.
 	 */
 	static CompletionStage<Boolean> onConnectedNodes(Quorum quorum, ScriptCall<?, Long> call) {
-		return new Release(quorum, quorum.connected()).start(quorum.times().patience(), (node) -> node.run(call));
+		return new HolderRequest(quorum, quorum.connected()).start(quorum.times().patience(), (node) -> node.run(call));
 	}
 
 	/**
 	 * Ask the nodes.
-	 * @param release releases the lock on a node, and returns 1 if the owner held it
+	 * @param request runs on a node, and returns 1 if the owner held the lock there
 	 * @return whether the owner held the lock
 	 */
-	CompletionStage<Boolean> start(long timeout, Function<NodeConnection, CompletionStage<Long>> release) {
-		ask((node) -> timeout, release);
+	CompletionStage<Boolean> start(long timeout, Function<NodeConnection, CompletionStage<Long>> request) {
+		ask((node) -> timeout, request);
 		return this.result;
 	}
 
