@@ -17,13 +17,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Tests that the tests in {@code docs/contributing/protocol.md} and
- * {@code docs/contributing/known-bugs.md} exist.
+ * {@code docs/contributing/bugs-of-other-libraries.md} exist.
  */
 class ReliabilityDocumentTests {
 
 	private static final Path DOCUMENT = Path.of("..", "docs", "contributing", "protocol.md");
 
-	private static final Path KNOWN_BUGS = Path.of("..", "docs", "contributing", "known-bugs.md");
+	private static final Path BUGS_OF_OTHERS = Path.of("..", "docs", "contributing", "bugs-of-other-libraries.md");
 
 	private static final Path TESTS = Path.of("src", "test", "java");
 
@@ -49,7 +49,7 @@ class ReliabilityDocumentTests {
 	@Test
 	void everyReportedProblemHasTestsThatExist() throws IOException {
 		int rows = 0;
-		for (String line : Files.readAllLines(KNOWN_BUGS)) {
+		for (String line : Files.readAllLines(BUGS_OF_OTHERS)) {
 			Matcher row = ROW.matcher(line);
 			if (row.matches()) {
 				rows++;
