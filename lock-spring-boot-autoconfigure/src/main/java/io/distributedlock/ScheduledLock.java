@@ -45,6 +45,10 @@ import org.springframework.core.annotation.AliasFor;
  * instance runs the job. If the job has a {@link #minHold()} or a schedule of its own,
  * the call counts as a manual invocation, and causes no warning.
  * <p>
+ * <b>A plain {@code ScheduledExecutorService} ends a repeating task at its first
+ * exception</b>, so one outage of the store stops the job for good. Catch
+ * {@link LockException} in that task, around the call of the job.
+ * <p>
  * These cases are rare:
  * <ul>
  * <li>A {@code Trigger} must give the same times on all instances. With Spring's

@@ -21,7 +21,9 @@ final class UnknownSchedules {
 			+ "@Order, and declare the job in an auto-configured context.";
 
 	private static final String USE_THE_REGISTRAR = "Call it on the thread of a @Scheduled method, or of a task that a "
-			+ "SchedulingConfigurer adds to the registrar. With any other scheduler, set its minHold.";
+			+ "SchedulingConfigurer adds to the registrar. With any other scheduler, set its minHold. A plain "
+			+ "ScheduledExecutorService ends a repeating task at its first exception, so catch LockException in "
+			+ "that task, or one outage stops it for good.";
 
 	private static final Task MANUAL = new Task(Kind.MANUAL, 0, 0, 0);
 
