@@ -1,6 +1,7 @@
 package io.distributedlock.autoconfigure;
 
 import java.time.Duration;
+import java.util.List;
 
 import io.distributedlock.InvalidLockStoreException;
 import io.distributedlock.autoconfigure.RedisConnectionSelector.Selection;
@@ -11,6 +12,7 @@ import io.distributedlock.redis.RequiredReplicas;
 import io.distributedlock.store.LockStore;
 import io.lettuce.core.RedisClient;
 
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -68,7 +70,8 @@ final class LockStoreConfigurations {
 		@Lazy
 		@ConditionalOnMissingBean(LockStore.class)
 		RedisLockStore distributedLockStore(DistributedLockProperties properties,
-				ConfigurableListableBeanFactory beanFactory, LockStartupLog startupLog) {
+				ConfigurableListableBeanFactory beanFactory, LockStartupLog startupLog,
+				ObjectProvider<CachePrefixCheck> cacheCheck) {
 			PropertyCheck.keyPrefix(properties.getKeyPrefix());
 			PropertyCheck.duration("redis.fence-ttl", properties.getRedis().getFenceTtl(), Duration.ofMillis(1));
 			Selection redis = new RedisConnectionSelector(beanFactory)
@@ -80,6 +83,7 @@ final class LockStoreConfigurations {
 			}
 			int database = RedisConfiguration.getDatabaseOrElse(redis.settings().redis(), () -> 0);
 			startupLog.setLocation(redis.settings().address() + ", database " + database, properties.getKeyPrefix());
+			cacheCheck.ifAvailable((check) -> check.setLockDatabases(List.of(RedisDatabase.of(redis.settings()))));
 			RedisLockStore store = new RedisLockStore(redis.settings(), properties.getKeyPrefix(),
 					properties.getRedis().getFenceTtl(), replicas(properties.getRedis()));
 			store.setBatching(properties.getRedis().isBatching());

@@ -1,24 +1,12 @@
 package io.distributedlock.cache;
 
-import java.lang.reflect.Modifier;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
-import java.util.Collections;
-import java.util.IdentityHashMap;
-import java.util.List;
-import java.util.Set;
-import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
 import io.distributedlock.engine.LockTemplate;
-import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.config.BeanPostProcessor;
-import org.springframework.cache.Cache;
-import org.springframework.cache.CacheManager;
-import org.springframework.cache.interceptor.CacheResolver;
 import org.springframework.core.Ordered;
 import org.springframework.core.PriorityOrdered;
 import org.springframework.data.redis.cache.RedisCacheManager;
@@ -49,9 +37,9 @@ public final class CachePostProcessor implements BeanPostProcessor, PriorityOrde
 
 	@Override
 	public Object postProcessAfterInitialization(Object bean, String beanName) {
-		if (isPartOfCache(bean)) {
+		if (CacheParts.isPart(bean)) {
 			try {
-				trackWriters(bean, Collections.newSetFromMap(new IdentityHashMap<>()));
+				trackWriters(bean);
 			}
 			catch (ReflectiveOperationException | RuntimeException ex) {
 				throw new IllegalStateException(
@@ -67,50 +55,16 @@ public final class CachePostProcessor implements BeanPostProcessor, PriorityOrde
 		return postProcessBeforeInitialization(bean, beanName);
 	}
 
-	private static boolean isPartOfCache(@Nullable Object value) {
-		return value instanceof CacheManager || value instanceof Cache || value instanceof RedisCacheWriter
-				|| value instanceof CacheResolver;
-	}
-
-	/**
-	 * Find the writers in the fields of a part. Managers have no public accessor for
-	 * them, and the parts inside composites and decorators are often not beans.
-	 */
-	private void trackWriters(Object part, Set<Object> seen) throws ReflectiveOperationException {
-		if (!seen.add(part)) {
-			return;
+	private void trackWriters(Object bean) throws ReflectiveOperationException {
+		for (Object part : CacheParts.of(bean)) {
+			Assert.state(
+					!(part instanceof RedisCacheManager)
+							|| ReflectionUtils.findField(RedisCacheManager.class, null, RedisCacheWriter.class) != null,
+					"The writer of a RedisCacheManager is not accessible");
+			if (part.getClass().getName().equals(WriteTracker.WRITER)) {
+				WriteTracker.install(part, this.writes);
+			}
 		}
-		if (part.getClass().getName().equals(WriteTracker.WRITER)) {
-			WriteTracker.install(part, this.writes);
-			return;
-		}
-		Assert.state(
-				!(part instanceof RedisCacheManager)
-						|| ReflectionUtils.findField(RedisCacheManager.class, null, RedisCacheWriter.class) != null,
-				"The writer of a RedisCacheManager is not accessible");
-		for (Object each : partsOf(part)) {
-			trackWriters(each, seen);
-		}
-	}
-
-	private static List<Object> partsOf(Object part) {
-		List<Object> parts = new ArrayList<>();
-		ReflectionUtils.doWithFields(part.getClass(), (field) -> {
-			Object value = field.get(part);
-			Stream<?> values = (value instanceof Collection<?> collection && isLocal(value)) ? collection.stream()
-					: Stream.ofNullable(value);
-			values.filter(CachePostProcessor::isPartOfCache).forEach(parts::add);
-		}, (field) -> !Modifier.isStatic(field.getModifiers())
-				&& (field.trySetAccessible() || field.getType() == RedisCacheWriter.class));
-		return parts;
-	}
-
-	/**
-	 * Return whether a collection is one of the JDK, and so is safe to iterate. The
-	 * collections of other cache providers may be remote.
-	 */
-	private static boolean isLocal(Object collection) {
-		return collection.getClass().getName().startsWith("java.");
 	}
 
 	@Override
