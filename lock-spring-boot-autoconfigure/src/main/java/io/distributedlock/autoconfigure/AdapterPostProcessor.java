@@ -70,7 +70,7 @@ final class AdapterPostProcessor
 							+ "bean of that name or %s. Say with @Qualifier which one it needs. %s")
 						.formatted(user, ours, competing.others(), Adapter.DO_NOT_SWITCH)));
 			competing.jobWithoutProvider()
-				.filter((job) -> competing.beans().containsBeanDefinition(ours))
+				.filter((job) -> competing.isOursDefined())
 				.ifPresent((job) -> logger
 					.warn(("ShedLock may fail the jobs of bean '%s', because it finds the starter's "
 							+ "'%s' beside %s. Name one with @LockProviderToUse on each job, or add %s to "

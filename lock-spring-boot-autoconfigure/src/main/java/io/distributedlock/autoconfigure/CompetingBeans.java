@@ -33,17 +33,49 @@ import org.springframework.util.ReflectionUtils;
  * An {@link Adapter} of the starter beside other beans of its type. It tells how the
  * application asks for them. It reads the classes of the beans as far as they are known,
  * and creates none.
- *
- * @param beans the beans of the application
- * @param adapter the starter's bean
- * @param ourClass the class of that bean
- * @param others the names of the other beans
  */
-record CompetingBeans(ConfigurableListableBeanFactory beans, Adapter adapter, Class<?> ourClass, List<String> others) {
+final class CompetingBeans {
 
 	private static final String SHEDLOCK = "net.javacrumbs.shedlock.spring.";
 
 	private static final String PROVIDER_TO_USE = SHEDLOCK + "annotation.LockProviderToUse";
+
+	private final ConfigurableListableBeanFactory beans;
+
+	private final Adapter adapter;
+
+	private final Class<?> ourClass;
+
+	private final List<String> others;
+
+	/**
+	 * Create a view of the beans.
+	 * @param beans the beans of the application
+	 * @param adapter the starter's bean
+	 * @param ourClass the class of that bean
+	 * @param others the names of the other beans
+	 */
+	CompetingBeans(ConfigurableListableBeanFactory beans, Adapter adapter, Class<?> ourClass, List<String> others) {
+		this.beans = beans;
+		this.adapter = adapter;
+		this.ourClass = ourClass;
+		this.others = others;
+	}
+
+	Adapter adapter() {
+		return this.adapter;
+	}
+
+	/**
+	 * Return whether the starter's bean is still defined.
+	 */
+	boolean isOursDefined() {
+		return this.beans.containsBeanDefinition(this.adapter.bean);
+	}
+
+	List<String> others() {
+		return this.others;
+	}
 
 	static CompetingBeans of(ConfigurableListableBeanFactory beans, Adapter adapter) {
 		Class<?> type = ClassUtils.resolveClassName(adapter.type, beans.getBeanClassLoader());

@@ -32,14 +32,8 @@ import org.springframework.util.StringUtils;
  * Finds the repositories that an application would have without Spring Data Redis. The
  * only module of Spring Data takes all repositories, but one of several takes only those
  * that it recognizes.
- *
- * @param module the last part of the package of the application's own module
- * @param annotation the annotation by which that module recognizes an entity
- * @param beans the beans of the application
- * @param environment its properties
  */
-record DroppedRepositories(String module, String annotation, DefaultListableBeanFactory beans,
-		Environment environment) {
+final class DroppedRepositories {
 
 	private static final String DATA = "org.springframework.data.";
 
@@ -51,6 +45,32 @@ record DroppedRepositories(String module, String annotation, DefaultListableBean
 			"r2dbc", DATA + "relational.core.mapping.Table", "mongodb", DATA + "mongodb.core.mapping.Document",
 			"cassandra", DATA + "cassandra.core.mapping.Table", "couchbase", DATA + "couchbase.core.mapping.Document",
 			"neo4j", DATA + "neo4j.core.schema.Node");
+
+	private final String module;
+
+	private final String annotation;
+
+	private final DefaultListableBeanFactory beans;
+
+	private final Environment environment;
+
+	/**
+	 * Create a search.
+	 * @param module the last part of the package of the application's own module
+	 * @param annotation the annotation by which that module recognizes an entity
+	 * @param beans the beans of the application
+	 * @param environment its properties
+	 */
+	DroppedRepositories(String module, String annotation, DefaultListableBeanFactory beans, Environment environment) {
+		this.module = module;
+		this.annotation = annotation;
+		this.beans = beans;
+		this.environment = environment;
+	}
+
+	String annotation() {
+		return this.annotation;
+	}
 
 	/**
 	 * Return an instance, or null unless the application has exactly one module besides

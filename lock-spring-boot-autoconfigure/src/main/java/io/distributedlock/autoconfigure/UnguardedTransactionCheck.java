@@ -26,14 +26,24 @@ import org.springframework.util.StringUtils;
  * transactions through a Reactor context of its own class. But Spring converts the
  * transaction's publisher to the method's return type first: a Kotlin {@code Flow} passes
  * on a copy of that context, and types such as RxJava's pass on none.
- *
- * @param beans has the transaction managers and the advisors
- * @param transactions reads the transaction attributes of methods
  */
-record UnguardedTransactionCheck(ConfigurableListableBeanFactory beans,
-		OwnTransactions transactions) implements LockedMethodCheck, AopInfrastructureBean {
+final class UnguardedTransactionCheck implements LockedMethodCheck, AopInfrastructureBean {
 
 	private static final PrintableLog logger = PrintableLog.of(UnguardedTransactionCheck.class);
+
+	private final ConfigurableListableBeanFactory beans;
+
+	private final OwnTransactions transactions;
+
+	/**
+	 * Create the check.
+	 * @param beans has the transaction managers and the advisors
+	 * @param transactions reads the transaction attributes of methods
+	 */
+	UnguardedTransactionCheck(ConfigurableListableBeanFactory beans, OwnTransactions transactions) {
+		this.beans = beans;
+		this.transactions = transactions;
+	}
 
 	@Override
 	public void check(Method method, Class<?> targetClass) {
