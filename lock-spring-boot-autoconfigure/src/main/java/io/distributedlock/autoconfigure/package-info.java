@@ -12,21 +12,23 @@
  * of the application replaces them all.
  * <ol>
  * <li><b>The store:</b> {@code LockStoreConfigurations.Memory},
- * {@code RedlockLockStoreConfiguration}, {@code LockStoreConfigurations.Redis}, or
- * {@code NoClient}, which only explains what is missing. For one Redis, Sentinel or
- * Cluster, the {@code RedisConnectionSelector} takes the settings of a Lettuce connection
- * factory, or else those of {@code BootRedisConnection}.
+ * {@code RedlockLockStoreConfiguration} (see {@code OnRedlockNodesCondition}),
+ * {@code LockStoreConfigurations.Redis}, or {@code NoClient}, which only explains what is
+ * missing. For one Redis, Sentinel or Cluster, the {@code RedisConnectionSelector} takes
+ * the settings of a Lettuce connection factory, or else those of
+ * {@code BootRedisConnection}.
  * <li><b>The template of a Redis store:</b> {@code RedisLockTemplateConfigurations}.
  * <li><b>Annotations:</b> {@code LockInterceptorConfiguration} has the advisor and the
  * check of annotations at startup. It imports {@code LockJobsConfiguration}, which has
  * the {@code JobRegistry} and the hooks into Spring's scheduler.
  * <li><b>Work around a lock:</b> {@code LockTransactionConfiguration} for transactions,
  * {@code LockCacheConfiguration} for cache writes, {@code LockTasksConfiguration} for the
- * ends of requests and tasks, and {@code LockWebConfiguration} for the HTTP status.
+ * ends of requests and tasks, and {@code LockWebConfiguration} for the HTTP status, which
+ * the {@code BusyLockAdvice} sets.
  * <li><b>The core's own beans:</b> the {@code LockSettings}, the event publisher, the
- * thread guard, {@code LockStartupLog}, {@code LockShutdown}, and the
- * {@code LockTemplate} of any other store. A template gets all {@code LockListener}
- * beans.
+ * thread guard with its {@code ThreadGuardLifecycle}, {@code LockStartupLog},
+ * {@code LockShutdown}, and the {@code LockTemplate} of any other store. A template gets
+ * all {@code LockListener} beans.
  * </ol>
  * <p>
  * <b>Spring creates them in another order.</b> Post-processors and advisors come before
@@ -40,13 +42,33 @@
  * <ul>
  * <li>{@code LockMetricsAutoConfiguration} and {@code LockObservationAutoConfiguration}
  * add listeners for Micrometer. {@code LockHealthContributorAutoConfiguration} and
- * {@code LocksEndpointAutoConfiguration} serve Actuator.
+ * {@code LocksEndpointAutoConfiguration} serve Actuator, with
+ * {@code ReactiveLocksEndpointConfiguration} for WebFlux.
  * <li>{@code ShedLockAutoConfiguration} and {@code LockRegistryAutoConfiguration} each
  * add an {@code Adapter}, for ShedLock and Spring Integration. The
  * {@code AdapterPostProcessor} lets it give way to the bean of a later
  * auto-configuration.
  * </ul>
  * {@code Boot3Configurations} has the beans whose types differ on Spring Boot 3.
+ * <p>
+ * <b>Checks, failure analyzers and hints</b> change nothing:
+ * <ul>
+ * <li>{@code CatchAllHandlerCheck}, {@code UnguardedTransactionCheck},
+ * {@code ReplacedBeans} and {@code CachePrefixCheck} warn at startup. The last compares
+ * the {@code RedisDatabase} of caches and locks. {@code LeaderCheck} and
+ * {@code ShedLockCheck} warn when another application holds a lock.
+ * <li>{@code InvalidLockDefinitionFailureAnalyzer},
+ * {@code InvalidLockStoreFailureAnalyzer} and {@code DroppedRepositoryFailureAnalyzer}
+ * explain a failed startup.
+ * <li>{@code RedisLockStoreRuntimeHints} and {@code ReflectionRuntimeHints} serve native
+ * images.
+ * </ul>
+ * <p>
+ * <b>The remaining classes</b> look things up for those above. {@code RedisUse},
+ * {@code RepositoryScanner}, {@code DroppedRepositories} and {@code CompetingBeans}
+ * examine the application, and {@code StarterBeans} and {@code LockTemplateLookup} find
+ * the starter's own beans. {@code BootObject} and {@code BootRedisType} read the types
+ * that Spring Boot 4 has renamed.
  * <p>
  * <b>A new property</b> takes these steps:
  * <ol>
