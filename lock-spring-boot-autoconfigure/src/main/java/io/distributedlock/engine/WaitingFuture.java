@@ -31,6 +31,8 @@ final class WaitingFuture<T> extends CompletableFuture<T> {
 
 	private volatile @Nullable Deadline phaseEnd;
 
+	private volatile @Nullable CompletableFuture<T> polledCopy;
+
 	/**
 	 * Create a future.
 	 * @param result makes the result from the lease, which is null if the lock is busy
@@ -115,9 +117,22 @@ final class WaitingFuture<T> extends CompletableFuture<T> {
 	public T get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
 		if (timeout > 0 && !isDone()) {
 			refuseToBlockLocks();
-			FutureWaits.awaitEnd(copy(), unit.toNanos(timeout));
+			FutureWaits.awaitEnd(polledCopy(), unit.toNanos(timeout));
 		}
 		return super.get(0, unit);
+	}
+
+	/**
+	 * Return one copy for all waits with a timeout. Each copy stays until this completes,
+	 * and a candidate for leadership may poll for days.
+	 */
+	private CompletableFuture<T> polledCopy() {
+		CompletableFuture<T> copy = this.polledCopy;
+		if (copy == null) {
+			copy = copy();
+			this.polledCopy = copy;
+		}
+		return copy;
 	}
 
 	/**
