@@ -14,7 +14,7 @@ final class FixedReplicas implements ReplicaPolicy {
 
 	/**
 	 * Create the policy.
-	 * @param required that number, and how long to wait for them
+	 * @param required the number of replicas, and how long to wait for them
 	 */
 	FixedReplicas(RequiredReplicas required) {
 		this.required = required;
