@@ -1,5 +1,9 @@
 package io.distributedlock.engine;
 
+import java.time.Duration;
+import java.util.Objects;
+
+import io.distributedlock.engine.Contender.Reply;
 import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.LeaseRequest;
 
@@ -14,6 +18,11 @@ import io.distributedlock.store.LeaseRequest;
  * no writer would ever get its turn.
  */
 final class VacatedPlace {
+
+	/**
+	 * By how much the nodes of a quorum may differ in the time that is left to a holder.
+	 */
+	private static final long PRECISION = Duration.ofMillis(10).toNanos();
 
 	private final Contender contender;
 
@@ -38,8 +47,8 @@ final class VacatedPlace {
 	 */
 	boolean mustYieldToReaders(Waiter heir) {
 		QueueKey queueKey = this.contender.queueKey();
-		Busy last = this.contender.lastBusy();
-		if (queueKey.permits() > 1 || last == null || !LeaseRequest.isShared(last.holder())) {
+		Reply last = this.contender.lastBusy();
+		if (queueKey.permits() > 1 || last == null || !LeaseRequest.isShared(busy(last).holder())) {
 			return false;
 		}
 		boolean cameLater = heir.startedAt() - this.contender.waitsSince() > 0;
@@ -49,20 +58,23 @@ final class VacatedPlace {
 	/**
 	 * Compare the replies at the beginning and the end of the wait. A quorum has one name
 	 * for all readers, so the time that is left to the holders counts, too. If it has run
-	 * down for about as long as the waiter has waited, no later holder is among them.
+	 * down for about as long as the waiter has watched it, no later holder is among them.
 	 */
-	private boolean hasOneHolderOutlastedTheWaiter(Busy last) {
-		Busy atArrival = this.departed.busyAtArrival();
-		Busy first = (atArrival != null) ? atArrival : this.contender.firstBusy();
-		if (first == null) {
-			return false;
-		}
-		if (last.holder().equals(first.holder()) && !last.holder().equals(LeaseRequest.READERS)) {
+	private boolean hasOneHolderOutlastedTheWaiter(Reply last) {
+		Reply atArrival = this.departed.busyAtArrival();
+		Reply first = (atArrival != null) ? atArrival : Objects.requireNonNull(this.contender.firstBusy());
+		Busy before = busy(first);
+		Busy after = busy(last);
+		if (after.holder().equals(before.holder()) && !after.holder().equals(LeaseRequest.READERS)) {
 			return true;
 		}
-		long arrivedAt = this.departed.startedAt();
-		long waited = this.contender.askedAt(arrivedAt) - arrivedAt;
-		return first.remaining().minus(last.remaining()).toNanos() >= waited - waited / 10;
+		long watched = last.sentAt() - ((atArrival != null) ? this.departed.startedAt() : first.receivedAt());
+		long runDown = before.remaining().minus(after.remaining()).toNanos();
+		return runDown >= watched - Math.max(watched / 10, PRECISION);
+	}
+
+	private static Busy busy(Reply reply) {
+		return Objects.requireNonNull(reply.busy());
 	}
 
 }
