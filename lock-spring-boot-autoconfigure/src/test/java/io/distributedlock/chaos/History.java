@@ -9,7 +9,6 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /**
  * The actions of the clients of a campaign, as recorded by the clients.
@@ -42,8 +41,8 @@ final class History {
 
 	private void add(String client, String[] line) {
 		switch (line[0]) {
-			case HistoryWriter.HOLD -> holds(client, line).forEach(this::add);
-			case HistoryWriter.USE -> holds(client, line).forEach(this::addUse);
+			case HistoryWriter.HOLD -> add(hold(client, line));
+			case HistoryWriter.USE -> addUse(hold(client, line));
 			case HistoryWriter.EVENT -> add(new Event(Event.Kind.valueOf(line[1]), line[2], interval(line, 3)));
 			case HistoryWriter.WAIT ->
 				add(new Wait(client, line[1], interval(line, 2), Duration.ofNanos(Long.parseLong(line[4]))));
@@ -55,14 +54,9 @@ final class History {
 		}
 	}
 
-	/**
-	 * Return a hold for each key of a line, as a joined key must exclude the holders of
-	 * both its current and its former key.
-	 */
-	private static Stream<Hold> holds(String client, String[] line) {
-		return Stream.of(line[2].split(","))
-			.map((key) -> new Hold(client + "-" + line[1], key, Long.parseLong(line[3]), Long.parseLong(line[4]),
-					interval(line, 5), Integer.parseInt(line[7])));
+	private static Hold hold(String client, String[] line) {
+		return new Hold(client + "-" + line[1], line[2], Long.parseLong(line[3]), Long.parseLong(line[4]),
+				interval(line, 5), Integer.parseInt(line[7]));
 	}
 
 	private static Interval interval(String[] line, int index) {

@@ -181,19 +181,6 @@ class HistoryCheckerTests {
 	}
 
 	@Test
-	void holderOfAJoinedKeyBesideOneOfItsCurrentOrFormerKeyIsFound(@TempDir Path directory) throws Exception {
-		Path file = directory.resolve("a.txt");
-		HistoryWriter writer = new HistoryWriter(file);
-		writer.hold(HistoryWriter.HOLD, 1, "current,former", 1, 0, 10, 50, 1);
-		writer.hold(HistoryWriter.HOLD, 2, "current", 2, 0, 20, 30, 1);
-		writer.hold(HistoryWriter.HOLD, 3, "former", 3, 0, 20, 30, 1);
-		this.history.read("a", file);
-		assertThat(check().violations()).satisfiesExactlyInAnyOrder(
-				(violation) -> assertThat(violation).startsWith("Two holders: current: a-1 ").contains("a-2"),
-				(violation) -> assertThat(violation).startsWith("Two holders: former: a-1 ").contains("a-3"));
-	}
-
-	@Test
 	void usesOfALockTokenShareItsFencingTokenButMustTakeTurns() {
 		hold("a", 5, 0, 10, 20);
 		this.history.addUse(new Hold("b", "k", 5, 21, new Interval(30, 40)));

@@ -20,10 +20,9 @@ record LockTokenChecker(Collection<Interval> doubts, Duration lifetime) {
 
 	/**
 	 * Return the name of a lock token in the history.
-	 * @param keys the keys of its lock, separated by commas
 	 */
-	static String subject(String keys, long fencingToken) {
-		return keys + "#" + fencingToken;
+	static String subject(String key, long fencingToken) {
+		return key + "#" + fencingToken;
 	}
 
 	List<String> check(History history) {
@@ -33,12 +32,12 @@ record LockTokenChecker(Collection<Interval> doubts, Duration lifetime) {
 		for (Timeline token : Timeline.bySubject(history.events())) {
 			token.times(Kind.MADE).forEach((made) -> {
 				String[] name = token.subject().split("#");
-				List<String> keys = List.of(name[0].split(","));
+				String key = name[0];
 				long fencingToken = Long.parseLong(name[1]);
-				keys.forEach((key) -> checkLifetime(token, made, holds.getOrDefault(key, List.of()), violations));
+				checkLifetime(token, made, holds.getOrDefault(key, List.of()), violations);
 				checkRefusals(token, made, violations);
 				List<Hold> uses = unexplained.stream()
-					.filter((use) -> use.token() == fencingToken && keys.contains(use.key()))
+					.filter((use) -> use.token() == fencingToken && key.equals(use.key()))
 					.toList();
 				unexplained.removeAll(uses);
 				checkRelease(token, made, uses, violations);

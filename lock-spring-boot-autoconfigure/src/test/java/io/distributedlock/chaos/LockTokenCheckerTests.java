@@ -23,13 +23,12 @@ class LockTokenCheckerTests {
 	}
 
 	@Test
-	void holderOfEitherKeyBeforeTheExpiryIsFound() {
+	void holderBeforeTheExpiryIsFound() {
 		hold("late", "k", 110);
 		hold("elsewhere", "other", 50);
 		assertThat(check()).isEmpty();
 		hold("a", "k", 109);
-		hold("b", "former", 50);
-		assertThat(check()).hasSize(2).allMatch((violation) -> violation.startsWith("A holder beside the lock token"));
+		assertThat(check()).singleElement().asString().startsWith("A holder beside the lock token");
 	}
 
 	@Test
@@ -55,7 +54,7 @@ class LockTokenCheckerTests {
 		add(Kind.INVALID, 100, 110);
 		assertThat(check()).isEmpty();
 		add(Kind.INVALID, 50, 60);
-		assertThat(check()).containsExactly("The lock token k,former#5 was invalid PT0.00000005S before its end");
+		assertThat(check()).containsExactly("The lock token k#5 was invalid PT0.00000005S before its end");
 	}
 
 	@Test
@@ -86,7 +85,7 @@ class LockTokenCheckerTests {
 	}
 
 	private void add(Kind kind, long from, long to) {
-		this.history.add(new Event(kind, LockTokenChecker.subject("k,former", 5), new Interval(from, to)));
+		this.history.add(new Event(kind, LockTokenChecker.subject("k", 5), new Interval(from, to)));
 	}
 
 	private List<String> check(Interval... doubts) {

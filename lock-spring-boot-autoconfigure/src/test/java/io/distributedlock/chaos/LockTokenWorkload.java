@@ -174,7 +174,7 @@ final class LockTokenWorkload {
 	/**
 	 * A lock token, and what a client must know to use it.
 	 *
-	 * @param joined whether its lock has a former key
+	 * @param joined whether its lock has a joined key
 	 * @param fencingToken the fencing token of the lease from which it was made
 	 * @param token the lock token
 	 */
@@ -194,7 +194,7 @@ final class LockTokenWorkload {
 		}
 
 		String subject() {
-			return LockTokenChecker.subject(HoldRecorder.keysOf(lock()), this.fencingToken);
+			return LockTokenChecker.subject(lock().key(), this.fencingToken);
 		}
 
 		String text() {
