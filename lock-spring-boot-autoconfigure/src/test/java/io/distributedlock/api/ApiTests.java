@@ -49,7 +49,7 @@ class ApiTests {
 		current.addAll(OperationsApi.meters());
 		current.addAll(OperationsApi.endpoint());
 		assertThat(breaks(listed, Stream.concat(current.stream(), apiTypes().flatMap(JavaApi::implied))))
-			.as("Changes that break applications. Keep the old form and deprecate it: see docs/upgrading/README.md")
+			.as("Changes that break applications. If users gain, edit api.txt, and add an upgrade step to CHANGELOG.md")
 			.isEmpty();
 		if (Boolean.getBoolean("api.add")) {
 			listed.removeIf((line) -> line.contains(JavaApi.REQUIRES));
