@@ -26,7 +26,7 @@ final class FixedReplicas implements ReplicaPolicy {
 
 	@Override
 	public CompletionStage<WaitResult> await(String server, RedisClusterAsyncCommands<byte[], byte[]> commands,
-			long millis) {
+			CompletionStage<?> written, long millis) {
 		int count = count();
 		return commands.waitForReplication(count, millis)
 			.thenApply((confirmed) -> new WaitResult(count, millis, confirmed, count, Requirement.MINIMUM));

@@ -14,7 +14,7 @@
  * <li><b>Read.</b> The reply becomes an {@code Attempt} or a {@code Released}. If the
  * lock is now reserved for a waiter, {@code TurnChecks} makes Redis move on should that
  * waiter not claim it.
- * <li><b>Confirm.</b> If replicas are required, a grant waits for them, as told below.
+ * <li><b>Confirm.</b> If the primary has replicas, a grant waits for them, as told below.
  * </ol>
  * <p>
  * Of the other requests, only those that keep or renew a shared lock use that queue. The
@@ -51,11 +51,18 @@
  * <b>Replicas confirm</b> a grant through the {@code ReplicationGuard}, which has a
  * {@code LockConnection} of its own because {@code WAIT} blocks. {@code WAIT} covers only
  * the writes of its connection, so {@code ConfirmingWrites} first renews the lock there.
- * A {@code ReplicaPolicy} says how many replicas are needed: {@code FixedReplicas} for
- * {@code min-replicas}, and {@code ReplicaWatch} for {@code wait-for-replicas}. The
- * latter passes the replies to {@code INFO replication} to the {@code KnownReplicas} of
- * each primary. There, a replica that has left still counts for a grace period, because
- * it may have been promoted, and with Sentinel until {@code Sentinels} rules that out.
+ * A {@code ReplicaPolicy} says how many replicas are needed:
+ * <ul>
+ * <li>{@code ResponsiveReplicas} is the default. It waits once the
+ * {@code ReplicationProbe} has found replicas, and leaves out those that use up the
+ * {@code DelayBudget}, until {@code SlowReplicas} lets them return.
+ * <li>{@code AllReplicas} serves {@code wait-for-replicas=true}, and leaves none out.
+ * <li>{@code FixedReplicas} serves {@code min-replicas} alone.
+ * </ul>
+ * For the first two, a {@code ReplicaWatch} polls each {@code ReplicatedPrimary}, which
+ * passes the replies to {@code INFO replication} to its {@code KnownReplicas}. There, a
+ * replica that has left still counts for a grace period, because it may have been
+ * promoted, and with Sentinel until {@code Sentinels} rules that out.
  * <p>
  * <b>Threads.</b> Replies arrive on Lettuce's threads, which must not block. Connecting
  * does block, so a {@code LockConnection} starts a thread for each attempt.
