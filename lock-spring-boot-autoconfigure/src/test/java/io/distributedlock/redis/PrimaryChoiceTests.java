@@ -109,6 +109,27 @@ class PrimaryChoiceTests {
 	}
 
 	@Test
+	void primaryIsBeingReplacedIfTheSentinelsFailOverNameAnotherOrHaveLostIt() {
+		Report failingOver = new Report(A, true, 0, true, Duration.ZERO, 0, 0);
+		Report cutOff = pinged("a", 2, 2000);
+		assertThat(this.sentinels.isBeingReplaced(A, 0, List.of(primary(A, 0, 1)))).isFalse();
+		assertThat(this.sentinels.isBeingReplaced(A, 0, List.of(primary(A, 0, 1), failingOver))).isTrue();
+		assertThat(this.sentinels.isBeingReplaced(A, 0, List.of(primary(A, 0, 1), primary(B, 1, 1)))).isTrue();
+		assertThat(this.sentinels.isBeingReplaced(cutOff.node(), 0, List.of(cutOff))).isTrue();
+	}
+
+	@Test
+	void oneSilentSentinelIsNoSignOfAFailover() {
+		assertThat(this.sentinels.isBeingReplaced(A, 0, List.of(primary(A, 0, 1), primary(A, 0, -1)))).isFalse();
+	}
+
+	@Test
+	void silenceOfAllSentinelsIsASignOfAFailoverForTenSeconds() {
+		assertThat(this.sentinels.isBeingReplaced(A, 0, List.of(primary(A, 0, -9)))).isTrue();
+		assertThat(this.sentinels.isBeingReplaced(A, 0, List.of(primary(A, 0, -10)))).isFalse();
+	}
+
+	@Test
 	void pingFromBeforeTheReplicaLeftDoesNotCount() {
 		Report cutOff = pinged("a", 3, 3100);
 		Report slow = pinged("a", 1, 1100);

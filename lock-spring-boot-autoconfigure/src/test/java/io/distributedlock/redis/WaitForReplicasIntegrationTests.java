@@ -47,8 +47,8 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 /**
- * Tests for {@code wait-for-replicas} on real servers. {@link KnownReplicasTests} has the
- * rules in simulated time.
+ * Tests for {@code wait-for-replicas=true} on real servers. {@link KnownReplicasTests}
+ * has the rules in simulated time.
  */
 @Timeout(120)
 @ExtendWith(OutputCaptureExtension.class)
@@ -147,10 +147,10 @@ class WaitForReplicasIntegrationTests {
 	}
 
 	@ParameterizedTest
-	@ValueSource(strings = { "+wait", "+info" })
-	void documentedUserNeedsBothPermissions(String only) {
+	@ValueSource(strings = { "-wait", "-info" })
+	void documentedUserNeedsBothPermissions(String withdrawn) {
 		ReplicatedRedis.awaitConfirmations(this.primary, 1);
-		DocumentedUser.create(this.primary, only);
+		DocumentedUser.create(this.primary, withdrawn);
 		RedisLockStore store = DocumentedUser.store(this.primary);
 		store.setWaitForReplicas(true);
 		assertThat(catchThrowable(() -> start(store))).hasMessageContainingAll(PROPERTY, "NOPERM", "'+wait +info'");
