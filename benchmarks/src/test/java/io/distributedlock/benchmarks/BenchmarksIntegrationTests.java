@@ -87,16 +87,24 @@ class BenchmarksIntegrationTests {
 				this.out.toString());
 		new Benchmarks(options, MOMENT, new PrintStream(this.console, true, StandardCharsets.UTF_8)).run();
 		String results = Files.readString(this.out.resolve("results.csv"));
-		assertThat(results).as(this.console.toString(StandardCharsets.UTF_8))
-			.contains("\"wait-for-replicas\",\"second holders\",1,0.0,",
-					"\"wait-for-replicas\",\"locks in an unknown state\",1,0.0,");
+		for (String contestant : List.of("defaults", "wait-for-replicas=true")) {
+			assertThat(results).as(this.console.toString(StandardCharsets.UTF_8))
+				.contains(none(contestant, "second holders"), none(contestant, "locks in an unknown state"));
+		}
 		if (allCallsSucceed) {
-			assertThat(results).contains("\"wait-for-replicas\",\"failed calls\",1,0.0,");
+			assertThat(results).contains(none("wait-for-replicas=true", "failed calls"));
+		}
+		if (allCallsSucceed || fault.equals("replica-hangs")) {
+			assertThat(results).contains(none("defaults", "failed calls"));
 		}
 		if (fault.endsWith("crash") || fault.equals("sentinel-late")) {
 			assertThat(results).as("the fault loses unconfirmed locks")
-				.containsPattern("\"defaults\",\"second holders\",1,[1-9]");
+				.containsPattern("\"wait-for-replicas=false\",\"second holders\",1,[1-9]");
 		}
+	}
+
+	private static String none(String contestant, String metric) {
+		return "\"%s\",\"%s\",1,0.0,".formatted(contestant, metric);
 	}
 
 	@Test

@@ -1,8 +1,5 @@
 package io.distributedlock.benchmarks.contestant;
 
-import java.util.HashMap;
-import java.util.Map;
-
 import io.distributedlock.DistributedLock;
 import reactor.core.publisher.Mono;
 
@@ -13,7 +10,7 @@ import org.springframework.context.annotation.Import;
 
 /**
  * This library as most applications use it: {@link DistributedLock}, Actuator and default
- * settings. With Sentinels it waits for replicas, as Redisson does by default.
+ * settings.
  */
 final class DistributedLockApplication implements LockedCalls, ReactiveCalls {
 
@@ -22,20 +19,13 @@ final class DistributedLockApplication implements LockedCalls, ReactiveCalls {
 	private final Orders orders;
 
 	DistributedLockApplication(ClientSettings settings) {
-		Map<String, Object> properties = new HashMap<>(settings.redisProperties());
-		properties.put("distributed-lock.redis.wait-for-replicas", !settings.sentinels().isEmpty());
-		this.application = Applications.withActuator(Beans.class, properties);
+		this.application = Applications.withActuator(Beans.class, settings.redisProperties());
 		this.orders = this.application.getBean(Orders.class);
 	}
 
 	@Override
 	public void call(String key, Runnable body) {
 		this.orders.pay(key, body);
-	}
-
-	@Override
-	public void callJoined(String day, String room, Runnable body) {
-		this.orders.book(day, room, body);
 	}
 
 	@Override
@@ -74,11 +64,6 @@ final class DistributedLockApplication implements LockedCalls, ReactiveCalls {
 
 		@DistributedLock(name = "cart", key = "#cartId", onceFor = "10s")
 		void place(String cartId, Runnable body) {
-			body.run();
-		}
-
-		@DistributedLock(name = "room", key = "#day + '-' + #room")
-		void book(String day, String room, Runnable body) {
 			body.run();
 		}
 

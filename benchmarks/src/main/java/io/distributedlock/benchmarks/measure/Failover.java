@@ -91,8 +91,10 @@ record Failover(String id, String title, Topology topology, Fault fault) impleme
 				// No lock is renewed or expires before it is checked
 				ClientSettings clients = servers.clients().withTtl(Duration.ofMinutes(10));
 				pairs.add(new Pair("defaults", () -> KeptLocks.ours(clients, Map.of())));
-				pairs.add(new Pair("wait-for-replicas",
+				pairs.add(new Pair("wait-for-replicas=true",
 						() -> KeptLocks.ours(clients, Map.of("wait-for-replicas", true))));
+				pairs.add(new Pair("wait-for-replicas=false",
+						() -> KeptLocks.ours(clients, Map.of("wait-for-replicas", false))));
 				pairs.add(new Pair("min-replicas=1", () -> KeptLocks.ours(clients, Map.of("min-replicas", 1))));
 				pairs.add(new Pair("Redisson", () -> KeptLocks.redisson(clients)));
 				callThroughFault(pairs, servers);

@@ -11,12 +11,6 @@ public enum CallKeys {
 	OWN,
 
 	/**
-	 * The same, joined to a date such as {@code 2027-01-05}. The date contains the
-	 * separator, so the lock has a former key.
-	 */
-	OWN_JOINED,
-
-	/**
 	 * Each call has a new key, and the method refuses duplicates with {@code onceFor}.
 	 */
 	ONCE
