@@ -135,6 +135,21 @@ class HiddenRowsTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void reloadUnderAFilterDoesNotLetALaterWriteUnlinkHiddenElements() {
+		assertConflictIn(() -> {
+			Hibernate.initialize(this.entities.find(Club.class, 1L).members);
+			Session session = this.entities.unwrap(Session.class);
+			inLock(() -> {
+				session.enableFilter("active");
+				Club club = this.entities.find(Club.class, 1L);
+				session.disableFilter("active");
+				club.members.removeIf((member) -> member.id == 1);
+			});
+		}).withMessageContainingAll("'members'", "A filter was enabled", "Load the entity only inside the lock");
+		assertThat(column("select members_id from Club_Member")).containsExactlyInAnyOrder("1", "2");
+	}
+
+	@Test
 	void lastVisibleElementsOfFilteredCollectionsCanBeRemoved() {
 		inTransaction(
 				() -> change(filteredClub(), "insert into Club_Member (Club_id, members_id) values (1, 3)", (club) -> {

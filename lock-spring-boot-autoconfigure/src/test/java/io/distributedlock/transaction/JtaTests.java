@@ -66,10 +66,25 @@ class JtaTests {
 
 	private static final String REFUSE = "distributed-lock.transaction.stale-reads=fail";
 
+	/**
+	 * Lets a call into a snapshot, so that the reload and the guard can be tested there.
+	 */
+	private static final String WARN = "distributed-lock.transaction.stale-reads=warn";
+
 	@RegisterExtension
 	private final OwnLog log = new OwnLog();
 
 	private final JtaTransactionManager manager = Narayana.manager();
+
+	@Test
+	void refusesTheLockIfTheCallerHasQueriedASnapshot() {
+		run(SNAPSHOTS, (office) -> assertThatExceptionOfType(IllegalTransactionStateException.class)
+			.isThrownBy(() -> inTransaction(() -> {
+				office.sold();
+				office.sell();
+			}))
+			.withMessageContaining("as of the first read"));
+	}
 
 	@Test
 	void warnsOnceIfTheCallerHasQueriedASnapshot() {
@@ -80,7 +95,7 @@ class JtaTests {
 				assertThat(office.soldUnderLock()).isZero();
 			});
 			assertThat(staleReads()).singleElement().asString().contains("as of the first read");
-		});
+		}, WARN);
 	}
 
 	@Test
@@ -111,7 +126,7 @@ class JtaTests {
 				office.sell();
 			});
 			assertThat(office.sold()).isEqualTo(2);
-		});
+		}, WARN);
 	}
 
 	@Test
@@ -137,7 +152,7 @@ class JtaTests {
 				office.sell();
 			});
 			assertThat(office.sold()).isEqualTo(2);
-		}));
+		}), WARN);
 	}
 
 	@Test
@@ -150,7 +165,7 @@ class JtaTests {
 				office.sell();
 			});
 			assertThat(office.sold()).isEqualTo(2);
-		}));
+		}), WARN);
 	}
 
 	@Test
@@ -163,7 +178,7 @@ class JtaTests {
 				office.locks().execute(LockSpec.of("show"), (lease) -> customers.show().sold++);
 			})).withStackTraceContaining("LostUpdateGuard");
 			assertThat(customers.sold()).isOne();
-		}));
+		}), WARN);
 	}
 
 	@Test
@@ -174,7 +189,7 @@ class JtaTests {
 					reports.sold();
 					CompletableFuture.runAsync(office::sell).join();
 					office.sell();
-				})).withStackTraceContaining("LostUpdateGuard")));
+				})).withStackTraceContaining("LostUpdateGuard")), WARN);
 	}
 
 	@Test
@@ -212,7 +227,7 @@ class JtaTests {
 			finally {
 				TransactionSynchronizationManager.unbindResource(factory);
 			}
-		});
+		}, WARN);
 	}
 
 	@Test
@@ -223,7 +238,7 @@ class JtaTests {
 			assertThat(office.locks().<String, RuntimeException>execute(LockSpec.of("log"), (lease) -> "done"))
 				.isEqualTo("done");
 			status.setRollbackOnly();
-		}));
+		}), WARN);
 	}
 
 	@Test

@@ -107,14 +107,34 @@ class LockedReadsTests extends AbstractJpaTests {
 
 	@Test
 	void lockingQueryReloadsAVersion() {
-		inTransaction(() -> {
+		Supplier<Account> query = () -> this.entities.createQuery("from Account", Account.class)
+			.setLockMode(LockModeType.PESSIMISTIC_WRITE)
+			.getSingleResult();
+		inView(FACTORY, (view) -> {
 			this.entities.find(Account.class, 900L);
 			commit("update Account set balance = 50, version = 1");
-			inLock(() -> this.entities.createQuery("from Account", Account.class)
-				.setLockMode(LockModeType.PESSIMISTIC_WRITE)
-				.getSingleResult().balance--);
+			inLock(() -> inTransaction(() -> query.get().balance--));
 		});
 		assertThat(column("select balance from Account")).containsExactly("49");
+	}
+
+	@Test
+	void readWithARowLockSeesAWriteAfterTheUpFrontReload() {
+		for (Supplier<Item> read : List.<Supplier<Item>>of(
+				() -> this.entities.find(Item.class, 1L, LockModeType.PESSIMISTIC_WRITE),
+				() -> this.entities.createQuery("from Item", Item.class)
+					.setLockMode(LockModeType.PESSIMISTIC_WRITE)
+					.getSingleResult())) {
+			commit("update Item set stock = 100");
+			inTransaction(() -> {
+				this.entities.find(Item.class, 1L);
+				this.locks.executeWithoutResult(LockSpec.of("item", 1), (lease) -> {
+					commit("update Item set stock = stock + 10");
+					read.get().stock--;
+				});
+			});
+			assertThat(column("select stock from Item")).containsExactly("109");
+		}
 	}
 
 	@Test

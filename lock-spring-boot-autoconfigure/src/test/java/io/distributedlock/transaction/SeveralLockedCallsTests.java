@@ -116,7 +116,7 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 
 	@Test
 	void nextCallGetsTheCurrentVersionThoughTheCallerHasRemovedAChild() {
-		after(ADD_DESK, () -> {
+		inRequestAfter(ADD_DESK, () -> {
 			inLock(this::room);
 			room().desks.clear();
 			inLock(() -> room().visits++);
@@ -136,7 +136,7 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 
 	@Test
 	void nextCallGetsCurrentCollectionsOfAVersionedEntity() {
-		after(ADD_DESK, () -> {
+		inRequestAfter(ADD_DESK, () -> {
 			inLock(() -> room().visits++);
 			inLock(() -> room().visits += room().desks.size());
 		});
@@ -145,7 +145,7 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 
 	@Test
 	void nextCallGetsTheCurrentVersionThoughTheFirstHasRemovedAChild() {
-		after(ADD_DESK, () -> {
+		inRequestAfter(ADD_DESK, () -> {
 			inLock(() -> room().desks.removeIf((desk) -> desk.id == 1));
 			inLock(() -> room().visits += room().desks.size());
 		});
@@ -202,21 +202,36 @@ class SeveralLockedCallsTests extends AbstractJpaTests {
 
 	@Test
 	void idThatAChildGetsLaterIsNoChangeOfTheCaller() {
-		after(ADD_DESK, () -> {
+		inRequestAfter(ADD_DESK, () -> {
 			inLock(() -> room().notes.addAll(List.of(new Note(), new Note())));
-			this.entities.persist(room());
+			inTransaction(() -> this.entities.persist(room()));
 		});
 		assertThat(column("select id from Note")).hasSize(2);
 	}
 
 	private void after(String write, Runnable caller) {
 		inTransaction(() -> {
-			assertThat(course().seats).hasSize(1);
-			assertThat(course().days).isEmpty();
-			assertThat(room().desks).hasSize(1);
-			commit(write);
+			loadAndMiss(write);
 			caller.run();
 		});
+	}
+
+	/**
+	 * Run a caller without a transaction, which lets locked code write a newer version.
+	 */
+	private void inRequestAfter(String write, Runnable caller) {
+		inView(FACTORY, (view) -> {
+			loadAndMiss(write);
+			caller.run();
+			inTransaction(view::flush);
+		});
+	}
+
+	private void loadAndMiss(String write) {
+		assertThat(course().seats).hasSize(1);
+		assertThat(course().days).isEmpty();
+		assertThat(room().desks).hasSize(1);
+		commit(write);
 	}
 
 	private Course course() {

@@ -86,6 +86,36 @@ class TenantOfEachTransactionTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void transactionThatOnlyCopiesAValueOfTheDefaultSchemaFails() {
+		assertFails((item) -> named(() -> asTenant(() -> copyStock(item))));
+		assertFails((item) -> {
+			named(() -> assertThat(item.stock).isEqualTo(7));
+			asTenant(() -> copyStock(item));
+		});
+		assertFails((item) -> named(() -> {
+			inTransaction(() -> assertThat(item.stock).isEqualTo(7));
+			asTenant(() -> copyStock(item));
+		}));
+		assertThat(column("select total from Basket")).containsExactly("100");
+	}
+
+	@Test
+	void transactionCanCopyAValueAfterAFindOrWithoutTenants() {
+		inRequest(UnaryOperator.identity(), (item) -> {
+			commit("update Item set stock = 50");
+			named(() -> asTenant(() -> copyStock(item)));
+		});
+		assertThat(column("select total from Basket")).containsExactly("50");
+		commit("update Item set stock = 40");
+		besideDefaultSchema((item) -> named(() -> asTenant(() -> copyStock(find()))));
+		assertThat(column("select total from Basket")).containsExactly("40");
+	}
+
+	private void copyStock(Item item) {
+		this.entities.find(Basket.class, 1L).total = item.stock;
+	}
+
+	@Test
 	void removalWithoutAFindFails() {
 		assertThatExceptionOfType(RuntimeException.class)
 			.isThrownBy(() -> besideDefaultSchema((item) -> named(() -> asTenant(() -> this.entities.remove(item)))))

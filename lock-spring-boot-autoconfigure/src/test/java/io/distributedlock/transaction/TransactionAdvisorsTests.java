@@ -29,6 +29,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Role;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecution;
@@ -114,10 +115,8 @@ class TransactionAdvisorsTests {
 		String link = page + "#a-transaction-that-begins-before-the-lock";
 		Orders orders = start(Database.class, Early.class);
 		assertThat(this.log.warnings()).isEmpty();
-		orders.count();
-		assertThat(this.log.warnings()).singleElement()
-			.asString()
-			.contains("protects no data", "'distributed-lock.advisor-order'", link);
+		assertThatExceptionOfType(IllegalTransactionStateException.class).isThrownBy(orders::count)
+			.withMessageContainingAll("protects no data", "'distributed-lock.advisor-order'", link);
 		assertThatIllegalStateException().isThrownBy(orders::pay)
 			.withMessageContainingAll("is fenced", "'distributed-lock.advisor-order'", link);
 		assertThat(Path.of("..", page)).content(StandardCharsets.UTF_8)

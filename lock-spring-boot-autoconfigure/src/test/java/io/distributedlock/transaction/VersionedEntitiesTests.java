@@ -3,58 +3,81 @@ package io.distributedlock.transaction;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 
 import io.distributedlock.LockSpec;
 import io.distributedlock.transaction.Baskets.Account;
 import io.distributedlock.transaction.Baskets.Ticket;
 import jakarta.persistence.LockModeType;
+import jakarta.persistence.OptimisticLockException;
 import org.assertj.core.api.ThrowableAssertAlternative;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.dao.OptimisticLockingFailureException;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
- * Tests that a lock advances a version only for code that has read the entity again.
+ * Tests that a lock advances a version only for code that has read the entity again, and
+ * that a caller's transaction cannot write such a version.
  */
 @Tag("internals")
 class VersionedEntitiesTests extends AbstractJpaTests {
 
 	@Test
 	void lockedCodeThatReadsAgainCanWrite() {
-		afterOtherWriter((account) -> {
+		inRequestAfterOtherWriter((account) -> {
 			inLock(() -> find().balance--);
 			inLock(() -> find().balance--);
-			this.entities.flush();
+			inTransaction(this.entities::flush);
 			locked("next", () -> query().balance--);
 		});
 		assertThat(column("select balance || '/' || version from Account")).containsExactly("47/3");
 	}
 
 	@Test
-	void warnsOnceIfLockedCodeWritesAVersionThatWasAdvancedInTheCallersTransaction(CapturedOutput output) {
-		afterOtherWriter((account) -> inLock(this::find));
-		inTransaction(() -> {
-			find();
-			inLock(() -> find().balance--);
-		});
-		inView(FACTORY, (view) -> {
-			find();
-			commit("update Account set version = version + 1");
-			inLock(() -> inTransaction(() -> find().balance--));
-		});
-		assertThat(output).doesNotContain(WARNING);
-		afterOtherWriter((account) -> inLock(() -> find().balance--));
-		afterOtherWriter((account) -> inLock(() -> query().balance--));
-		assertThat(output).containsOnlyOnce(WARNING).contains("Make the check inside the lock", "reload-entities");
+	void callersTransactionCannotWriteAVersionThatItHasNotChecked() {
+		for (Runnable write : List.<Runnable>of(() -> find().balance--, () -> query().balance--,
+				() -> find().limits.put("day", 5),
+				() -> this.entities.lock(find(), LockModeType.OPTIMISTIC_FORCE_INCREMENT))) {
+			assertConflict((account) -> inLock(write)).withMessageContainingAll("Baskets$Account", "'test::any'",
+					"before the transaction begins", "EntityManager.refresh", "Do not retry");
+			assertThat(column("select balance from Account")).containsExactly("50");
+		}
 	}
 
 	@Test
-	void optimisticLockingWithoutAColumnCountsAsAVersion(CapturedOutput output) {
+	void callersTransactionCannotRemoveAVersionThatItHasNotChecked() {
+		assertThatExceptionOfType(OptimisticLockException.class)
+			.isThrownBy(() -> afterOtherWriter((account) -> inLock(() -> this.entities.remove(find()))));
+		assertThat(column("select balance from Account")).containsExactly("50");
+	}
+
+	@Test
+	void lockedCodeCanWriteInTheCallersTransactionAfterARefresh() {
+		for (UnaryOperator<Account> source : List.<UnaryOperator<Account>>of((early) -> early, (early) -> find())) {
+			afterOtherWriter((early) -> inLock(() -> {
+				Account account = source.apply(early);
+				this.entities.refresh(account);
+				account.balance--;
+			}));
+			assertThat(column("select balance from Account")).containsExactly("49");
+		}
+	}
+
+	@Test
+	void lockBeforeTheTransactionCanWriteAfterAnEarlierTransactionHasSeenTheNewVersion() {
+		inView(FACTORY, (view) -> {
+			afterOtherWriter((account) -> locked("any", this::find));
+			inLock(() -> inTransaction(() -> find().balance--));
+		});
+		assertThat(column("select balance from Account")).containsExactly("49");
+	}
+
+	@Test
+	void optimisticLockingWithoutAColumnCountsAsAVersion() {
 		Runnable find = () -> assertThat(this.entities.find(Ticket.class, 1L).approved).isTrue();
 		for (Runnable lock : List.<Runnable>of(() -> this.locks.acquire(LockSpec.of("ticket", 1)).release(),
 				() -> inLock(find))) {
@@ -64,9 +87,10 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 					ticket.approved = true;
 				}));
 		}
-		assertThat(output).doesNotContain(WARNING);
-		afterApproval((ticket) -> inLock(() -> this.entities.find(Ticket.class, 1L).approved = false));
-		assertThat(output).containsOnlyOnce(WARNING);
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(
+					() -> afterApproval((ticket) -> inLock(() -> this.entities.find(Ticket.class, 1L).approved = false)))
+			.withMessageContaining("has got a new version");
 	}
 
 	private void afterApproval(Consumer<Ticket> caller) {
@@ -125,9 +149,9 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 					account.balance--;
 					locked("next", () -> find().balance--);
 				})) {
-			assertThatExceptionOfType(RuntimeException.class).isThrownBy(() -> afterOtherWriter((account) -> {
+			assertThatExceptionOfType(RuntimeException.class).isThrownBy(() -> inRequestAfterOtherWriter((account) -> {
 				inLock(() -> find().balance--);
-				change.accept(account);
+				inTransaction(() -> change.accept(account));
 			})).withMessageContainingAll("Baskets$Account", "was changed after lock 'test::");
 			assertThat(column("select balance from Account")).containsExactly("50");
 		}
@@ -145,12 +169,12 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 	@Test
 	void queryOfSeveralEntitiesAdvancesEachVersion() {
 		commit("insert into Account (id, version, balance) values (901, 0, 100)");
-		inTransaction(() -> {
+		inView(FACTORY, (view) -> {
 			this.entities.createQuery("from Account", Account.class).getResultList();
 			commit("update Account set balance = 50, version = 1");
-			inLock(() -> this.entities.createQuery("from Account", Account.class)
+			inLock(() -> inTransaction(() -> this.entities.createQuery("from Account", Account.class)
 				.getResultList()
-				.forEach((each) -> each.balance--));
+				.forEach((each) -> each.balance--)));
 		});
 		assertThat(column("select balance from Account")).containsExactly("49", "49");
 	}
@@ -181,7 +205,7 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 			locked("inner", () -> find().balance);
 			account.balance--;
 		}));
-		afterOtherWriter((account) -> inLock(() -> {
+		inRequestAfterOtherWriter((account) -> inLock(() -> {
 			locked("inner", () -> find().balance--);
 			find().balance--;
 		}));
@@ -190,7 +214,7 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 
 	@Test
 	void callThatEntersItsLockAgainIsPartOfTheOuterCode() {
-		afterOtherWriter((account) -> inLock(() -> {
+		inRequestAfterOtherWriter((account) -> inLock(() -> {
 			inLock(this::find);
 			account.balance--;
 		}));
@@ -242,6 +266,16 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 			Account account = find();
 			commit("update Account set balance = 50, version = version + 1");
 			caller.accept(account);
+		});
+	}
+
+	private void inRequestAfterOtherWriter(Consumer<Account> caller) {
+		commit("update Account set balance = 100");
+		inView(FACTORY, (view) -> {
+			Account account = find();
+			commit("update Account set balance = 50, version = version + 1");
+			caller.accept(account);
+			inTransaction(view::flush);
 		});
 	}
 
