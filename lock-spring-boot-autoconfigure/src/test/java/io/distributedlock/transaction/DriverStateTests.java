@@ -23,8 +23,8 @@ import static org.mockito.BDDMockito.given;
 import static org.mockito.Mockito.mock;
 
 /**
- * Tests for {@link DriverState} with Spring's proxies. {@code AbstractSnapshotTests}
- * in the module {@code integration-tests/applications} have the drivers that know their
+ * Tests for {@link DriverState} with Spring's proxies. {@code AbstractSnapshotTests} in
+ * the module {@code integration-tests/applications} have the drivers that know their
  * state.
  */
 @Tag("internals")

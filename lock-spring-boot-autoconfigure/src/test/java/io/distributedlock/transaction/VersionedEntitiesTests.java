@@ -87,9 +87,8 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 					ticket.approved = true;
 				}));
 		}
-		assertThatExceptionOfType(OptimisticLockingFailureException.class)
-			.isThrownBy(
-					() -> afterApproval((ticket) -> inLock(() -> this.entities.find(Ticket.class, 1L).approved = false)))
+		assertThatExceptionOfType(OptimisticLockingFailureException.class).isThrownBy(
+				() -> afterApproval((ticket) -> inLock(() -> this.entities.find(Ticket.class, 1L).approved = false)))
 			.withMessageContaining("has got a new version");
 	}
 

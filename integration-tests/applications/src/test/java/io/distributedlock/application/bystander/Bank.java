@@ -68,7 +68,12 @@ final class Bank implements AutoCloseable {
 		this.factory = jpa.getObject();
 		this.entities = SharedEntityManagerCreator.createSharedEntityManager(this.factory);
 		this.transactions = new JpaTransactionManager(this.factory);
-		TestPropertyValues.of("distributed-lock.store=memory", "distributed-lock.wait-time=60s").applyTo(this.context);
+		// By default, a lock in a snapshot is refused, which would leave the reload and
+		// the guard untested there
+		TestPropertyValues
+			.of("distributed-lock.store=memory", "distributed-lock.wait-time=60s",
+					"distributed-lock.transaction.stale-reads=warn")
+			.applyTo(this.context);
 		this.context.registerBean(JpaTransactionManager.class, () -> this.transactions);
 		this.context.register(Counter.class, DistributedLockAutoConfiguration.class);
 		this.context.refresh();

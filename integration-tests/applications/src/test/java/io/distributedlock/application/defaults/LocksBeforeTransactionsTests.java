@@ -45,9 +45,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Tests the README's promise that the reload and the return of idle connections do not
- * affect an application that has no open-in-view and locks before its transactions. It
- * compares all calls to the connections of a request with these defaults on and off.
+ * Tests the manual's promise that the reload does not affect an application that has no
+ * open-in-view and locks before its transactions. It compares all calls to the
+ * connections of a request with the reload on and off.
  */
 @Tag("full")
 class LocksBeforeTransactionsTests {
@@ -56,12 +56,10 @@ class LocksBeforeTransactionsTests {
 
 	private static final String NO_RELOAD = "distributed-lock.transaction.reload-entities=false";
 
-	private static final String NO_RETURN = "distributed-lock.transaction.return-idle-connections=false";
-
 	@ParameterizedTest
 	@EnumSource
 	void defaultsChangeNeitherSqlNorConnections(Setup setup) {
-		List<String> without = trace(setup, Request::lockBeforeTransactions, NO_VIEW, NO_RELOAD, NO_RETURN);
+		List<String> without = trace(setup, Request::lockBeforeTransactions, NO_VIEW, NO_RELOAD);
 		assertThat(trace(setup, Request::lockBeforeTransactions, NO_VIEW)).containsExactlyElementsOf(without);
 		assertThat(without).contains("results [2, 1, 2, 1, 2, 2]", "changes after the wait 7")
 			.anyMatch((line) -> line.contains(" close"));
@@ -71,10 +69,15 @@ class LocksBeforeTransactionsTests {
 	}
 
 	@Test
-	void underOpenInViewTheReloadAndTheReturnEachMakeADifference() {
-		assertThat(trace(Setup.POOL, Request::waitForAnotherWriter)).contains("changes after the wait 2");
-		assertThat(trace(Setup.POOL, Request::waitForAnotherWriter, NO_RELOAD)).contains("changes after the wait 1");
-		assertThat(trace(Setup.POOL, Request::waitForAnotherWriter, NO_RETURN)).contains("stalled");
+	void underOpenInViewTheReloadMakesADifference() {
+		assertThat(trace(Setup.POOL, 2, Request::waitForAnotherWriter)).contains("changes after the wait 2");
+		assertThat(trace(Setup.POOL, 2, Request::waitForAnotherWriter, NO_RELOAD)).contains("changes after the wait 1");
+	}
+
+	@Test
+	void requestStallsThePoolOnlyUnderOpenInView() {
+		assertThat(trace(Setup.POOL, Request::waitForAnotherWriter)).contains("stalled");
+		assertThat(trace(Setup.POOL, Request::waitForAnotherWriter, NO_VIEW)).contains("changes after the wait 2");
 	}
 
 	@Test
@@ -92,7 +95,7 @@ class LocksBeforeTransactionsTests {
 
 	private static void assertReloads(Consumer<Request> work) {
 		assertThat(queries(trace(Setup.POOL, work, NO_VIEW)))
-			.isGreaterThan(queries(trace(Setup.POOL, work, NO_VIEW, NO_RELOAD, NO_RETURN)));
+			.isGreaterThan(queries(trace(Setup.POOL, work, NO_VIEW, NO_RELOAD)));
 	}
 
 	private static long queries(List<String> trace) {
@@ -100,11 +103,15 @@ class LocksBeforeTransactionsTests {
 	}
 
 	private static List<String> trace(Setup setup, Consumer<Request> work, String... properties) {
+		// With one connection, a waiter that keeps it stalls the pool
+		return trace(setup, 1, work, properties);
+	}
+
+	private static List<String> trace(Setup setup, int connections, Consumer<Request> work, String... properties) {
 		List<String> trace = new ArrayList<>();
 		try (HikariDataSource pool = new HikariDataSource()) {
 			pool.setJdbcUrl("jdbc:h2:mem:" + UUID.randomUUID());
-			// A waiter that keeps its connection then stalls the pool
-			pool.setMaximumPoolSize(1);
+			pool.setMaximumPoolSize(connections);
 			new WebApplicationContextRunner().withUserConfiguration(Application.class)
 				.withBean(DataSource.class, () -> dataSource(setup, pool, trace))
 				.withPropertyValues("distributed-lock.store=memory", "distributed-lock.wait-time=60s",

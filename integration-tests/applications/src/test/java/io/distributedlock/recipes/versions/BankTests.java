@@ -4,6 +4,7 @@ import java.util.concurrent.CompletableFuture;
 
 import io.distributedlock.test.AutoConfigureTestLocks;
 import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -13,11 +14,15 @@ import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.SpringBootTest.WebEnvironment;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
+import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.test.annotation.DirtiesContext;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 @Tag("full")
@@ -40,8 +45,24 @@ class BankTests {
 
 	@Test
 	void checkBeforeTheLockOverdrawsTheAccount() {
-		afterAnotherCallerEmptiedTheLoadedAccount(1, () -> checkAndDebit(1, 100));
+		openAccount(1);
+		EntityManagerFactory factory = this.entities.getEntityManagerFactory();
+		try (EntityManager view = factory.createEntityManager()) {
+			TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(view));
+			loadAndLetAnotherCallerEmpty(1);
+			checkAndDebit(1, 100);
+		}
+		finally {
+			TransactionSynchronizationManager.unbindResource(factory);
+		}
 		assertThat(balance(1)).isEqualTo(-100);
+	}
+
+	@Test
+	void checkBeforeTheLockFailsInTheCallersTransaction() {
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> afterAnotherCallerEmptiedTheLoadedAccount(3, () -> checkAndDebit(3, 100)));
+		assertThat(balance(3)).isZero();
 	}
 
 	@Test
@@ -60,12 +81,20 @@ class BankTests {
 	}
 
 	private void afterAnotherCallerEmptiedTheLoadedAccount(long id, Runnable call) {
-		this.sql.update("insert into account (id, version, cents) values (?, 0, 100)", id);
+		openAccount(id);
 		this.transaction.executeWithoutResult((status) -> {
-			this.entities.find(Account.class, id);
-			CompletableFuture.runAsync(() -> this.bank.withdraw(id, 100)).join();
+			loadAndLetAnotherCallerEmpty(id);
 			call.run();
 		});
+	}
+
+	private void openAccount(long id) {
+		this.sql.update("insert into account (id, version, cents) values (?, 0, 100)", id);
+	}
+
+	private void loadAndLetAnotherCallerEmpty(long id) {
+		this.entities.find(Account.class, id);
+		CompletableFuture.runAsync(() -> this.bank.withdraw(id, 100)).join();
 	}
 
 	private Long balance(long id) {
