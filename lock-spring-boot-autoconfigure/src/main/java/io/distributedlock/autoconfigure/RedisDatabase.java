@@ -15,7 +15,8 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 
 /**
  * A database of Redis, as far as settings reveal it without a connection or a lookup of
- * names. Two host names count as two servers, so this may only choose a warning.
+ * names. Two host names count as two servers, so databases that differ may still be the
+ * same.
  *
  * @param server the host and port, or null if the settings name none, as with Sentinel, a
  * Cluster or a socket file

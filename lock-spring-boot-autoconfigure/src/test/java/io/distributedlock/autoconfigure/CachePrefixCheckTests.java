@@ -15,17 +15,25 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.Answers;
 
 import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.CacheManager;
+import org.springframework.cache.annotation.CacheEvict;
+import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.support.CompositeCacheManager;
+import org.springframework.context.Lifecycle;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
@@ -47,6 +55,8 @@ import static org.mockito.Mockito.spy;
 class CachePrefixCheckTests {
 
 	private static final String WARNING = "have no key prefix";
+
+	private static final String REFUSAL = "would delete all locks";
 
 	private static final RedisCacheConfiguration NO_PREFIX = RedisCacheConfiguration.defaultCacheConfig()
 		.disableKeyPrefix();
@@ -179,6 +189,75 @@ class CachePrefixCheckTests {
 				.run((child) -> assertThat(this.output).containsOnlyOnce(WARNING)));
 	}
 
+	@Test
+	void methodThatClearsTheDatabaseOfTheLocksPreventsStartupBeforeAnythingCanCallIt() {
+		Lifecycle scheduler = mock(SmartLifecycle.class, Answers.CALLS_REAL_METHODS);
+		clearing(() -> withoutPrefix(this.redis)).withBean(Lifecycle.class, () -> scheduler)
+			.run((context) -> assertThat(context).getFailure()
+				.hasMessageContainingAll("Prices.evictAll] would delete all locks", "use-key-prefix=false"));
+		then(scheduler).should(never()).start();
+	}
+
+	@Test
+	void emptyPrefixOfATransactionAwareManagerIsRefusedToo() {
+		RedisCacheConfiguration empty = RedisCacheConfiguration.defaultCacheConfig().computePrefixWith((name) -> "");
+		clearing(() -> RedisCacheManager.builder(this.redis).cacheDefaults(empty).transactionAware().build())
+			.run((context) -> assertThat(context).getFailure().hasMessageContaining(REFUSAL));
+	}
+
+	@Test
+	void cachingThatALaterAutoConfigurationEnablesIsRefusedToo() {
+		this.runner.withConfiguration(AutoConfigurations.of(LateCaching.class))
+			.withBean(Prices.class)
+			.withBean(CacheManager.class, () -> withoutPrefix(this.redis))
+			.run((context) -> assertThat(context).getFailure().hasMessageContaining(REFUSAL));
+	}
+
+	@Test
+	void clearingInAClusterIsRefusedOnlyWithTheFactoryOfTheLocks() {
+		LettuceConnectionFactory own = cluster(7001);
+		ApplicationContextRunner onCluster = this.application.withBean(LettuceConnectionFactory.class, () -> own)
+			.withInitializer((context) -> ((GenericApplicationContext) context).registerBean(LockTemplate.class,
+					() -> locksInMemoryWithModeOf(context.getBean(LockStore.class))))
+			.withUserConfiguration(Caching.class, Prices.class);
+		start(onCluster, () -> withoutPrefix(cluster(7002)));
+		onCluster.withBean(CacheManager.class, () -> withoutPrefix(own))
+			.run((context) -> assertThat(context).getFailure().hasMessageContaining(REFUSAL));
+	}
+
+	@Test
+	void lenientValidationOnlyWarnsOfAMethodThatClears() {
+		clearing(() -> withoutPrefix(this.redis)).withPropertyValues("distributed-lock.validation=warn")
+			.run((context) -> assertThat(context).hasNotFailed());
+		assertThat(this.output).containsOnlyOnce(WARNING);
+	}
+
+	@Test
+	void methodThatIsNotKnownToDeleteLocksMayClearItsCache() {
+		RedisCacheConfiguration perTenant = RedisCacheConfiguration.defaultCacheConfig().computePrefixWith((name) -> {
+			throw new IllegalStateException("No tenant");
+		});
+		List<Supplier<CacheManager>> managers = List.of(() -> RedisCacheManager.create(this.redis),
+				() -> withoutPrefix(new LettuceConnectionFactory("localhost", 7002)),
+				() -> RedisCacheManager.builder(mock(RedisCacheWriter.class)).cacheDefaults(NO_PREFIX).build(),
+				() -> RedisCacheManager.builder(this.redis)
+					.cacheDefaults(perTenant)
+					.withCacheConfiguration("stock", NO_PREFIX)
+					.build());
+		managers.forEach((manager) -> clearing(manager).run((context) -> assertThat(context).hasNotFailed()));
+	}
+
+	private ApplicationContextRunner clearing(Supplier<CacheManager> caches) {
+		return this.runner.withUserConfiguration(Caching.class, Prices.class).withBean(CacheManager.class, caches);
+	}
+
+	private static LettuceConnectionFactory cluster(int port) {
+		LettuceConnectionFactory factory = new LettuceConnectionFactory(
+				new RedisClusterConfiguration(List.of("localhost:" + port)));
+		factory.setAutoStartup(false);
+		return factory;
+	}
+
 	private static void start(ApplicationContextRunner runner, Supplier<CacheManager> caches) {
 		runner.withBean("caches", CacheManager.class, caches).run((context) -> assertThat(context).hasNotFailed());
 	}
@@ -192,6 +271,29 @@ class CachePrefixCheckTests {
 		LockStore memory = spy(new MemoryLockStore());
 		given(memory.mode()).willReturn(mode);
 		return new LockTemplate(memory, LockSettings.defaults());
+	}
+
+	@EnableCaching
+	static class Caching {
+
+	}
+
+	@AutoConfiguration(after = DistributedLockAutoConfiguration.class)
+	@EnableCaching
+	static class LateCaching {
+
+	}
+
+	static class Prices {
+
+		@CacheEvict(cacheNames = "prices", allEntries = true)
+		public void evictAll() {
+		}
+
+		@CacheEvict("stock")
+		public void evict(String sku) {
+		}
+
 	}
 
 }
