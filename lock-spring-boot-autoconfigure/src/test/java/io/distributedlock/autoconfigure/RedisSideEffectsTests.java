@@ -84,18 +84,17 @@ class RedisSideEffectsTests {
 
 	@Test
 	void applicationWithARedisLearnsWhichPropertiesDecide(CapturedOutput output) {
-		this.memory.withPropertyValues("spring.data.redis.host=127.0.0.1")
+		this.memory.withPropertyValues("spring.data.redis.host=127.0.0.1", "distributed-lock.validation=warn")
 			.run((context) -> assertThat(context).hasSingleBean(RedisCacheManager.class).hasBean(HEALTH));
 		assertThat(output).containsOnlyOnce(CACHE_WARNING).containsOnlyOnce(CLIENT_WARNING);
 	}
 
 	@Test
 	void beansConfigureARedisToo() {
-		for (ApplicationContextRunner each : List.of(
-				this.memory.withBean(LettuceConnectionFactory.class, LettuceConnectionFactory::new),
-				this.memory.withBean(RedisCacheConfiguration.class, RedisCacheConfiguration::defaultCacheConfig))) {
-			each.run((context) -> assertThat(context).hasSingleBean(RedisCacheManager.class).hasBean(HEALTH));
-		}
+		this.memory.withBean(LettuceConnectionFactory.class, LettuceConnectionFactory::new)
+			.run((context) -> assertThat(context).getFailure().hasMessageContaining(CACHE_WARNING));
+		this.memory.withBean(RedisCacheConfiguration.class, RedisCacheConfiguration::defaultCacheConfig)
+			.run((context) -> assertThat(context).hasSingleBean(RedisCacheManager.class).hasBean(HEALTH));
 	}
 
 	@ParameterizedTest

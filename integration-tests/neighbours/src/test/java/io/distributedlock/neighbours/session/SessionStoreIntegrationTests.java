@@ -34,14 +34,19 @@ class SessionStoreIntegrationTests {
 		.withPropertyValues("distributed-lock.store=memory");
 
 	@Test
-	void sessionsStayInRedisWithAWarning(CapturedOutput output) {
-		assertStore(this.runner, RedisSessionRepository.class);
+	void sessionsThatNobodyHasPutIntoRedisPreventStartup() {
+		this.runner.run((context) -> assertThat(context).getFailure().hasMessageContaining(WARNING));
+	}
+
+	@Test
+	void lenientValidationKeepsThemInRedisWithAWarning(CapturedOutput output) {
+		assertStore(this.runner.withPropertyValues("distributed-lock.validation=warn"), RedisSessionRepository.class);
 		assertThat(output).containsOnlyOnce(WARNING);
 	}
 
 	@Test
 	void propertyOfTheWarningEndsItAndIsOneThatSpringBootReads(CapturedOutput output) {
-		assertStore(this.runner, RedisSessionRepository.class);
+		assertStore(this.runner.withPropertyValues("distributed-lock.validation=warn"), RedisSessionRepository.class);
 		Matcher advice = Pattern.compile(WARNING + ".*? Set '(.+?)' to '(.+?)'").matcher(output);
 		assertThat(advice.find()).isTrue();
 		assertStore(this.runner.withPropertyValues(advice.group(1) + "=" + advice.group(2)),
