@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.LockLease;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
@@ -52,8 +53,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.Mockito.mock;
 
 /**
- * Tests that {@link CircularReferences} warns exactly if Spring calls a method without
- * its lock.
+ * Tests that {@link CircularReferences} objects exactly if Spring calls a method without
+ * its lock. Most tests use lenient validation, so that they can observe that call.
  */
 @Tag("internals")
 class CircularReferencesTests {
@@ -66,7 +67,7 @@ class CircularReferencesTests {
 	private final ApplicationContextRunner withoutScheduling = new ApplicationContextRunner()
 		.withConfiguration(AutoConfigurations.of(PropertyPlaceholderAutoConfiguration.class,
 				DistributedLockAutoConfiguration.class))
-		.withPropertyValues("distributed-lock.store=memory")
+		.withPropertyValues("distributed-lock.store=memory", "distributed-lock.validation=warn")
 		.withAllowCircularReferences(true)
 		.withBean(Calls.class, () -> this.calls);
 
@@ -80,12 +81,24 @@ class CircularReferencesTests {
 
 	@ParameterizedTest
 	@MethodSource("cyclesThatBypassTheProxy")
+	void jobThatWouldRunWithoutItsLockPreventsStartup(List<Class<?>> beans) {
+		with(beans).withPropertyValues("distributed-lock.validation=fail")
+			.run((context) -> assertThat(context).getFailure()
+				.rootCause()
+				.isInstanceOf(InvalidLockDefinitionException.class)
+				.hasMessageContainingAll("@ScheduledLock on", "Job.run(): Spring calls it WITHOUT its lock",
+						"Add @Lazy"));
+	}
+
+	@ParameterizedTest
+	@MethodSource("cyclesThatBypassTheProxy")
 	void warnsOnceOfAJobThatRunsWithoutItsLock(List<Class<?>> beans) {
 		with(beans).run(CircularReferencesTests::runTasks);
 		assertThat(this.calls.locked()).containsExactly(false);
 		assertThat(warnings()).singleElement()
 			.asString()
-			.contains("Job.run() WITHOUT its lock", "bean '" + beans.get(0).getSimpleName() + "'", "Add @Lazy");
+			.contains("Job.run(): Spring calls it WITHOUT its lock", "bean '" + beans.get(0).getSimpleName() + "'",
+					"Add @Lazy");
 	}
 
 	static Stream<List<Class<?>>> cyclesThatKeepTheProxy() {
@@ -112,7 +125,9 @@ class CircularReferencesTests {
 	@Test
 	void warnsAtStartupIfASecondProxyReplacesTheOneWithTheLock() {
 		with(List.of(AsyncAndInjectsItself.class)).run((context) -> {
-			assertThat(warnings()).singleElement().asString().contains("WithAsyncMethod.run() WITHOUT its lock");
+			assertThat(warnings()).singleElement()
+				.asString()
+				.contains("WithAsyncMethod.run(): Spring and other beans can only call it WITHOUT its lock");
 			context.getBean(Work.class).run();
 			assertThat(this.calls.locked()).containsExactly(false);
 			assertThat(warnings()).hasSize(1);
@@ -163,15 +178,16 @@ class CircularReferencesTests {
 		this.runner.withBean("refunds", RocketListener.class).run((context) -> assertThat(context).hasNotFailed());
 		assertThat(warnings()).singleElement()
 			.asString()
-			.contains("RocketListener.onMessage(String) WITHOUT its lock", "bean 'refunds'", "Add @Lazy");
+			.contains("RocketListener.onMessage(String): Spring calls it WITHOUT its lock", "bean 'refunds'",
+					"Add @Lazy");
 	}
 
 	@Test
 	void warnsOfEachLockedMethodOfAnMcpServer() {
 		this.runner.withBean(McpServer.class).run((context) -> assertThat(context).hasNotFailed());
 		assertThat(warnings()).satisfiesExactlyInAnyOrder(
-				(warning) -> assertThat(warning).contains("McpServer.tool() WITHOUT its lock"),
-				(warning) -> assertThat(warning).contains("McpServer.resource() WITHOUT its lock"));
+				(warning) -> assertThat(warning).contains("McpServer.tool(): Spring calls it WITHOUT its lock"),
+				(warning) -> assertThat(warning).contains("McpServer.resource(): Spring calls it WITHOUT its lock"));
 	}
 
 	@Test

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests the warning about a locked gRPC method that receives a stream. The library knows
+ * Tests the refusal of a locked gRPC method that receives a stream. The library knows
  * gRPC's observer only by its name, so an empty interface stands in for it.
  */
 class GrpcStreamsTests {
@@ -22,15 +22,23 @@ class GrpcStreamsTests {
 		.getLoaded();
 
 	@Test
-	void warnsOfAMethodThatReturnsAnObserver() {
-		assertThat(StartupWarnings.of(serviceThatReturns(OBSERVER)))
-			.containsOnlyOnce("Bank.upload(StreamObserver) does its work WITHOUT its lock");
+	void refusesAMethodThatReturnsAnObserver() {
+		assertThat(StartupWarnings.refusals(serviceThatReturns(OBSERVER))).singleElement()
+			.asString()
+			.contains("Bank.upload(StreamObserver): It does its work WITHOUT its lock", "another bean");
 	}
 
 	@Test
-	void warnsOfASubtypeOfTheObserver() {
+	void onlyWarnsIfValidationIsLenient() {
+		assertThat(StartupWarnings.ifLenient(serviceThatReturns(OBSERVER))).containsOnlyOnce("WITHOUT its lock");
+	}
+
+	@Test
+	void refusesASubtypeOfTheObserver() {
 		Class<?> subtype = new ByteBuddy().makeInterface(OBSERVER).make().load(OBSERVER.getClassLoader()).getLoaded();
-		assertThat(StartupWarnings.of(serviceThatReturns(subtype))).contains("returns a StreamObserver");
+		assertThat(StartupWarnings.refusals(serviceThatReturns(subtype))).singleElement()
+			.asString()
+			.contains("returns a StreamObserver");
 	}
 
 	@Test

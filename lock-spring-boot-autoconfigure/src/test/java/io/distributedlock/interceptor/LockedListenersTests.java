@@ -75,11 +75,12 @@ class LockedListenersTests {
 	}
 
 	@Test
-	void warnsOfLocksOnTheCallbacksOfAListenerThatRegistersItself() {
-		assertThat(StartupWarnings.of(Expiries.class, Consumers.class).lines())
-			.filteredOn((line) -> line.contains("gets the events of Redis WITHOUT its lock"))
+	void refusesLocksOnTheCallbacksOfAListenerThatRegistersItself() {
+		assertThat(StartupWarnings.refusals(Expiries.class, Consumers.class))
+			.allMatch((line) -> line.contains("gets the events of Redis WITHOUT its lock"))
 			.satisfiesExactlyInAnyOrder((line) -> assertThat(line).contains("Expiries.onMessage("),
 					(line) -> assertThat(line).contains("Expiries.doHandleMessage("));
+		assertThat(StartupWarnings.ifLenient(Expiries.class).lines()).hasSize(2);
 	}
 
 	@Test

@@ -87,14 +87,17 @@ class EarlyBeansTests {
 
 	@ParameterizedTest
 	@ValueSource(classes = { EarlierScan.class, LaterScan.class })
-	void beanThatARegistrarLetsSpringCreateCausesAWarning(Class<?> scan) {
-		withClient().withConfiguration(AutoConfigurations.of(scan)).run((context) -> {
+	void beanThatARegistrarLetsSpringCreateIsRefused(Class<?> scan) {
+		ApplicationContextRunner early = withClient().withConfiguration(AutoConfigurations.of(scan));
+		early.withPropertyValues("distributed-lock.validation=warn").run((context) -> {
 			assertThat(context.getBean(Billing.class).isLocked()).isFalse();
 			assertThat(warnings()).singleElement()
 				.asString()
-				.startsWith("Bean 'billing' runs its methods WITHOUT their locks")
-				.contains("injected into 'client'", "OBJECT_TYPE_ATTRIBUTE");
+				.contains("The bean has no proxy", "injected into 'client'", "OBJECT_TYPE_ATTRIBUTE");
 		});
+		early.run((context) -> assertThat(context).getFailure()
+			.isInstanceOf(InvalidLockDefinitionException.class)
+			.hasMessageContainingAll("bean 'billing'", "injected into 'client'", "OBJECT_TYPE_ATTRIBUTE"));
 	}
 
 	@ParameterizedTest

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 
 /**
- * Tests for the warning of calls that bypass the proxy, in the code that Kotlin generates.
+ * Tests for the search for calls that bypass the proxy, in the code that Kotlin generates.
  */
 @Tag("internals")
 class KotlinSelfInvocationsTests {
@@ -16,13 +16,18 @@ class KotlinSelfInvocationsTests {
 	@Test
 	fun findsCallsWithDefaultArgumentsAndInCallbacks() {
 		assertThat(StartupWarnings.selfInvocations(Blocking::class.java))
-			.containsExactlyInAnyOrder("defaults > pay", "lambda > pay", "reference > ship", "otherKey > pay")
+			.containsExactlyInAnyOrder(
+				"defaults > pay (refused)",
+				"lambda > pay (refused)",
+				"reference > ship (refused)",
+				"otherKey > pay",
+			)
 	}
 
 	@Test
 	fun followsKeysAcrossSuspensions() {
 		assertThat(StartupWarnings.selfInvocations(Suspending::class.java))
-			.containsExactlyInAnyOrder("unlocked > pay", "scoped > pay", "otherKey > pay")
+			.containsExactlyInAnyOrder("unlocked > pay (refused)", "scoped > pay", "otherKey > pay")
 	}
 
 	open class Blocking {

@@ -19,7 +19,8 @@ import org.springframework.expression.spel.ast.TypeReference;
 /**
  * Finds the text that all keys of an expression share, with a {@code ?} for each value.
  * That is {@code order:?} for {@code 'order:' + #id}, and for the same key written with
- * {@code concat} or {@code format}. It is for warnings only.
+ * {@code concat} or {@code format}. It is for checks only, and never decides which lock
+ * is taken.
  */
 final class FixedText {
 

@@ -15,10 +15,12 @@ import io.distributedlock.interceptor.call.LockDefinition;
  * @param subclassed whether its proxy is a subclass
  * @param locks returns the locks that the proxy takes for a method
  * @param calledByContainer whether the container calls a method without the proxy
+ * @param annotations returns the names of the lock annotations of a method, as they were
+ * written
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
 public record LockedBean(Class<?> type, boolean subclassed, Function<Method, List<LockDefinition>> locks,
-		Predicate<Method> calledByContainer) {
+		Predicate<Method> calledByContainer, Function<Method, String> annotations) {
 }
