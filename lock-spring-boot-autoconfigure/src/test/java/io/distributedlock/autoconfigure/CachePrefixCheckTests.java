@@ -287,11 +287,11 @@ class CachePrefixCheckTests {
 	static class Prices {
 
 		@CacheEvict(cacheNames = "prices", allEntries = true)
-		public void evictAll() {
+		void evictAll() {
 		}
 
 		@CacheEvict("stock")
-		public void evict(String sku) {
+		void evict(String sku) {
 		}
 
 	}

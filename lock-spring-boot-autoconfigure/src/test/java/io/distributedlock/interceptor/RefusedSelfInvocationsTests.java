@@ -87,7 +87,7 @@ class RefusedSelfInvocationsTests {
 		assertThat(StartupWarnings.selfInvocations(LockedWarmUp.class)).isEmpty();
 	}
 
-	static class Stock {
+	public static class Stock {
 
 		@DistributedLock(name = "stock", key = "#id")
 		public boolean sell(long id) {
@@ -96,7 +96,7 @@ class RefusedSelfInvocationsTests {
 
 	}
 
-	static class Mistaken extends Stock {
+	public static class Mistaken extends Stock {
 
 		public boolean order(long id) {
 			return sell(id);
@@ -106,13 +106,13 @@ class RefusedSelfInvocationsTests {
 
 	record OtherBean(Stock stock) {
 
-		public boolean order(long id) {
+		boolean order(long id) {
 			return this.stock.sell(id);
 		}
 
 	}
 
-	static class SameLock extends Stock {
+	public static class SameLock extends Stock {
 
 		@DistributedLock(name = "stock", key = "#id")
 		public boolean order(long id) {
@@ -121,7 +121,7 @@ class RefusedSelfInvocationsTests {
 
 	}
 
-	static class InCode extends Stock {
+	public static class InCode extends Stock {
 
 		@Autowired
 		LockOperations locks;
@@ -140,7 +140,7 @@ class RefusedSelfInvocationsTests {
 
 	}
 
-	static class Unlocked extends Stock {
+	public static class Unlocked extends Stock {
 
 		public void loop(List<Long> ids) {
 			ids.forEach(this::sell);
@@ -165,7 +165,7 @@ class RefusedSelfInvocationsTests {
 
 	}
 
-	static class Doubtful extends Stock implements InitializingBean {
+	public static class Doubtful extends Stock implements InitializingBean {
 
 		@DistributedLock(name = "stock", key = "#id")
 		public void computedKey(String id) {
@@ -226,7 +226,7 @@ class RefusedSelfInvocationsTests {
 
 	}
 
-	static class Rates {
+	public static class Rates {
 
 		@Scheduled(cron = "0 0 6 * * *")
 		@ScheduledLock(name = "rates")
@@ -235,7 +235,7 @@ class RefusedSelfInvocationsTests {
 
 	}
 
-	static class WarmUp extends Rates {
+	public static class WarmUp extends Rates {
 
 		public void ready() {
 			refresh();
@@ -243,7 +243,7 @@ class RefusedSelfInvocationsTests {
 
 	}
 
-	static class LockedWarmUp extends Rates {
+	public static class LockedWarmUp extends Rates {
 
 		@DistributedLock(name = "rates")
 		public void ready() {
