@@ -67,7 +67,7 @@ public abstract class AbstractOnceContract extends AbstractTwoInstances {
 				.satisfies((ex) -> assertThat(ex.getRemaining()).isBetween(Duration.ofSeconds(3), LONG));
 		}
 		assertThat(this.runs).hasValue(1);
-		// This is all that an earlier version does
+		// The mark does not keep the lock itself busy
 		this.there.acquire(LockSpec.of("order", this.key).withWaitTime(Duration.ZERO)).release();
 		this.second.refund(this.key, this.count);
 		this.second.pay(this.key + "-other", this.count);

@@ -1,6 +1,5 @@
 package io.distributedlock.job;
 
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -66,12 +65,8 @@ class JobSimulationIntegrationTests {
 
 	private final LockStore memory = TimedMemoryLocks.create(this::nanoTime);
 
-	// Under another mode, jobs keep their idle locks as they do on Redis
 	@AutoClose("stop")
-	private final LockTemplate locks = new LockTemplate((LockStore) Proxy.newProxyInstance(getClass().getClassLoader(),
-			new Class<?>[] { LockStore.class }, (proxy, method, arguments) -> method.getName().equals("mode")
-					? "simulated" : method.invoke(this.memory, arguments)),
-			LockSettings.defaults());
+	private final LockTemplate locks = new LockTemplate(this.memory, LockSettings.defaults());
 
 	private final List<Instance> instances = new ArrayList<>();
 

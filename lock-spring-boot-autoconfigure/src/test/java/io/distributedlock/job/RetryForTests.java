@@ -460,6 +460,52 @@ class RetryForTests {
 	}
 
 	@Test
+	void instanceThatHasOnlySkippedARunWarnsAndAlertsIfItsRecordIsLost() {
+		Instance dying = start();
+		Instance survivor = start();
+		this.world.skipTo(0);
+		this.script.add(() -> {
+			survivor.scheduler.entries.get(0).fire();
+			this.world.recordLost = true;
+			FAILS.run();
+		});
+		assertThatExceptionOfType(PlannedFailure.class).isThrownBy(dying.scheduler.entries.get(0)::fire);
+		dying.context.close();
+		this.world.until(30);
+		assertThat(this.starts).containsExactly(0);
+		assertThat(this.log.warnings()).singleElement().asString().contains("06:00:00Z", "has lost its record");
+		assertThat(summary(survivor).failing()).isTrue();
+		survivor.context.getBean(Work.class).run();
+		assertThat(summary(survivor).failing()).isFalse();
+	}
+
+	@Test
+	void lostRecordOfAKnownSuccessIsNotReported() {
+		List<Instance> instances = List.of(start(), start());
+		this.world.skipTo(0);
+		this.script.add(() -> instances.get(0).jobs().retries().all().forEach((retry) -> retry.check(Runnable::run)));
+		instances.forEach((instance) -> instance.scheduler.entries.get(0).fire());
+		this.world.recordLost = true;
+		this.world.until(30);
+		assertThat(this.starts).containsExactly(0);
+		assertThat(this.log.warnings()).isEmpty();
+		assertThat(instances).noneMatch((instance) -> summary(instance).failing());
+	}
+
+	@Test
+	void readingFromBeforeTheVeryFirstRunIsNotTakenForALostRecord() {
+		Instance instance = start();
+		this.world.skipTo(0);
+		Queue<Runnable> reply = new ArrayDeque<>();
+		instance.jobs().retries().all().forEach((retry) -> retry.check(reply::add));
+		this.script.add(reply.remove());
+		instance.act();
+		this.world.until(30);
+		assertThat(this.starts).containsExactly(0);
+		assertThat(this.log.warnings()).isEmpty();
+	}
+
+	@Test
 	@ExtendWith(OutputCaptureExtension.class)
 	void outageThatOutlastsTheGracePeriodLeavesTheRunToRetryFor(CapturedOutput output) {
 		start("distributed-lock.job-grace-period=1m", "retry-for=30m");

@@ -36,6 +36,11 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 	volatile boolean recordLost;
 
 	/**
+	 * Whether writing the end of a run fails, whereas a claim succeeds.
+	 */
+	volatile boolean refusesOutcomes;
+
+	/**
 	 * Readings hang until this completes, and fail if it fails.
 	 */
 	volatile CompletableFuture<Void> reachable = CompletableFuture.completedFuture(null);
@@ -117,6 +122,9 @@ final class SimulatedDeployment implements JobRecordStore, AutoCloseable {
 		if (hook != null) {
 			this.beforeNextWrite = null;
 			hook.run();
+		}
+		if (this.refusesOutcomes && new JobRecord(text).has(JobRecord.END)) {
+			return CompletableFuture.failedFuture(new LockStoreException("The store refuses the write", null));
 		}
 		return this.memory.jobRecords().write(key, owner, version, text, ttl);
 	}
