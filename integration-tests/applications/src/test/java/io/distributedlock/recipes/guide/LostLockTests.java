@@ -5,16 +5,18 @@ import java.util.Optional;
 import io.distributedlock.LockLostException;
 import io.distributedlock.test.AutoConfigureTestLocks;
 import io.distributedlock.test.TestLocks;
+import jakarta.persistence.EntityManager;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.test.context.bean.override.mockito.MockitoBean;
+import org.springframework.test.context.bean.override.mockito.MockitoSpyBean;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
-import static org.mockito.BDDMockito.given;
+import static org.mockito.BDDMockito.willAnswer;
 
 /**
  * Runs the example of a lost lock in {@code docs/testing.md}.
@@ -24,16 +26,19 @@ import static org.mockito.BDDMockito.given;
 @AutoConfigureTestLocks
 class LostLockTests {
 
-	@MockitoBean
+	@MockitoSpyBean
 	private Products products;
 
 	@Test
-	void saleFailsIfItLosesItsLock(@Autowired Shop shop, @Autowired TestLocks locks) {
-		given(this.products.findById(42L)).willAnswer((call) -> {
-			locks.lose("product::42");
-			return Optional.of(new Product());
-		});
-		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> shop.sell(42));
+	void saleIsRolledBackIfItLosesItsLock(@Autowired Shop shop, @Autowired TestLocks locks,
+			@Autowired EntityManager entityManager) {
+		long id = this.products.save(new Product()).getId();
+		willAnswer((call) -> {
+			locks.lose("product::" + id);
+			return Optional.of(entityManager.find(Product.class, id));
+		}).given(this.products).findById(id);
+		assertThatExceptionOfType(LockLostException.class).isThrownBy(() -> shop.sell(id));
+		assertThat(entityManager.find(Product.class, id).getStock()).isEqualTo(1);
 	}
 
 	@Test
