@@ -1,12 +1,14 @@
 package io.distributedlock.sample.redis;
 
-import io.distributedlock.autoconfigure.DistributedLockProperties;
 import io.distributedlock.store.LockStore;
 
 import org.springframework.boot.autoconfigure.AbstractDependsOnBeanFactoryPostProcessor;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Profile;
+import org.springframework.core.env.Environment;
 
 /**
  * Lets the profile {@code redlock} run without an installed Redis: its nodes are started
@@ -17,9 +19,9 @@ import org.springframework.context.annotation.Profile;
 class LocalRedlockNodesConfiguration {
 
 	@Bean(initMethod = "start", destroyMethod = "stop")
-	LocalRedlockNodes localRedlockNodes(DistributedLockProperties properties) {
+	LocalRedlockNodes localRedlockNodes(Environment environment) {
 		return new LocalRedlockNodes(
-				properties.getRedlock().getNodes().stream().map((node) -> String.valueOf(node.getUri())).toList());
+				Binder.get(environment).bind("distributed-lock.redlock.nodes", Bindable.listOf(String.class)).get());
 	}
 
 	@Bean
