@@ -4,7 +4,7 @@
 distributed-lock:
   locks:
     cashiers:
-      # A quorum cannot limit more
+      # Redlock has no semaphores, and the startup would fail with the three permits of the annotation
       permits: 1
   redlock:
     nodes:

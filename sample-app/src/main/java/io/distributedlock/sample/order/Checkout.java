@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.Objects;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.sample.SlowMotion;
 
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.stereotype.Service;
@@ -19,8 +20,11 @@ class Checkout {
 
 	private final StringRedisTemplate redis;
 
-	Checkout(StringRedisTemplate redis) {
+	private final SlowMotion slowMotion;
+
+	Checkout(StringRedisTemplate redis, SlowMotion slowMotion) {
 		this.redis = redis;
+		this.slowMotion = slowMotion;
 	}
 
 	@DistributedLock(name = "checkout", key = "#orderId")
@@ -34,6 +38,7 @@ class Checkout {
 	}
 
 	private long charge(String orderId) {
+		this.slowMotion.pause();
 		String key = "charges:" + orderId;
 		long charges = Objects.requireNonNull(this.redis.opsForValue().increment(key));
 		// The page makes up a new order each time, so old counts must not pile up

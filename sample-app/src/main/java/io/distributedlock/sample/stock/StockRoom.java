@@ -26,6 +26,13 @@ class StockRoom {
 		return this.stock.find(sku).orElseThrow(() -> new UnknownSkuException(sku));
 	}
 
+	/**
+	 * Count the units. An article that was never stocked has none.
+	 */
+	int count(String sku) {
+		return this.stock.find(sku).orElse(0);
+	}
+
 	void set(String sku, int quantity) {
 		this.stock.save(sku, quantity);
 	}

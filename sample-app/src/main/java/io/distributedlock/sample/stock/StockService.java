@@ -74,7 +74,7 @@ public class StockService {
 			Thread.currentThread().interrupt();
 			throw new IllegalStateException("Interrupted while counting '%s'".formatted(sku), ex);
 		}
-		return this.room.get(sku);
+		return this.room.count(sku);
 	}
 
 }

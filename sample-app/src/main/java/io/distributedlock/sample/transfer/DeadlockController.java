@@ -7,6 +7,7 @@ import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockDeadlockException;
+import io.distributedlock.sample.SlowMotion;
 
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
@@ -19,18 +20,29 @@ class DeadlockController {
 
 	private final Accounts accounts;
 
-	DeadlockController(Accounts accounts) {
+	private final SlowMotion slowMotion;
+
+	DeadlockController(Accounts accounts, SlowMotion slowMotion) {
 		this.accounts = accounts;
+		this.slowMotion = slowMotion;
 	}
 
 	@PostMapping("/transfers/deadlock")
 	@DistributedLock(name = "transfers", waitTime = "0")
 	Outcome provoke() {
-		long start = System.nanoTime();
 		CountDownLatch debited = new CountDownLatch(2);
-		List<LockDeadlockException.Link> cycle = transfer("A", "B", debited)
-			.thenCombine(transfer("B", "A", debited), (first, second) -> first.isEmpty() ? second : first)
-			.join();
+		CountDownLatch watched = new CountDownLatch(1);
+		Runnable afterDebit = () -> {
+			debited.countDown();
+			await(watched);
+		};
+		CompletableFuture<List<LockDeadlockException.Link>> transfers = transfer("A", "B", afterDebit)
+			.thenCombine(transfer("B", "A", afterDebit), (first, second) -> first.isEmpty() ? second : first);
+		await(debited);
+		this.slowMotion.pause();
+		long start = System.nanoTime();
+		watched.countDown();
+		List<LockDeadlockException.Link> cycle = transfers.join();
 		return new Outcome(cycle, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start));
 	}
 
@@ -38,12 +50,11 @@ class DeadlockController {
 	 * Run a transfer on a thread of its own.
 	 * @return the cycle if this transfer gave way, or an empty list if it succeeded
 	 */
-	private CompletableFuture<List<LockDeadlockException.Link>> transfer(String from, String to,
-			CountDownLatch debited) {
+	private CompletableFuture<List<LockDeadlockException.Link>> transfer(String from, String to, Runnable afterDebit) {
 		return CompletableFuture.supplyAsync(() -> {
 			try {
 				this.accounts.debit(from, () -> {
-					awaitTheOther(debited);
+					afterDebit.run();
 					this.accounts.credit(to);
 				});
 				return List.of();
@@ -54,10 +65,9 @@ class DeadlockController {
 		}, (task) -> new Thread(task, "Transfer from %s to %s".formatted(from, to)).start());
 	}
 
-	private static void awaitTheOther(CountDownLatch debited) {
-		debited.countDown();
+	private static void await(CountDownLatch latch) {
 		try {
-			debited.await(5, TimeUnit.SECONDS);
+			latch.await(10, TimeUnit.SECONDS);
 		}
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
@@ -69,7 +79,7 @@ class DeadlockController {
 	 *
 	 * @param cycle the deadlock, beginning with the transfer that gave way; empty if
 	 * there was none
-	 * @param millis how long both took
+	 * @param millis how long both took once they wanted the other account
 	 */
 	record Outcome(List<LockDeadlockException.Link> cycle, long millis) {
 	}

@@ -8,6 +8,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.sample.SlowMotion;
 
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.AutowireCapableBeanFactory;
@@ -28,8 +29,11 @@ class FailoverController implements DisposableBean {
 
 	private final Wallet wallet;
 
-	FailoverController(Wallet wallet, AutowireCapableBeanFactory beans) {
+	private final SlowMotion slowMotion;
+
+	FailoverController(Wallet wallet, SlowMotion slowMotion, AutowireCapableBeanFactory beans) {
 		this.wallet = wallet;
+		this.slowMotion = slowMotion;
 		// Connects these locks to the transactions, as if they were a bean
 		beans.initializeBean(this.elsewhere, "elsewhere");
 	}
@@ -38,9 +42,12 @@ class FailoverController implements DisposableBean {
 	@DistributedLock(name = "failover", waitTime = "0")
 	Outcome failOver(@RequestParam boolean fenced) {
 		this.wallet.empty();
-		Runnable overtake = () -> CompletableFuture
-			.runAsync(() -> depositElsewhere(10, fenced), (task) -> new Thread(task, "Second deposit").start())
-			.join();
+		Runnable overtake = () -> {
+			this.slowMotion.pause();
+			CompletableFuture
+				.runAsync(() -> depositElsewhere(10, fenced), (task) -> new Thread(task, "Second deposit").start())
+				.join();
+		};
 		try {
 			if (fenced) {
 				this.wallet.depositFenced(100, overtake);

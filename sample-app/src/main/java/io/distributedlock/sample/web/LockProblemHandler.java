@@ -65,8 +65,11 @@ class LockProblemHandler {
 	@ExceptionHandler
 	ProblemDetail duplicate(DuplicateCallException ex) {
 		logger.info(ex.getMessage());
-		return ProblemDetail.forStatusAndDetail(HttpStatus.CONFLICT,
+		ProblemDetail problem = ProblemDetail.forStatusAndDetail(HttpStatus.CONFLICT,
 				"The same request has just succeeded. Do not send it again.");
+		// The status alone does not tell a duplicate from a call that lost its lock
+		problem.setTitle("Duplicate");
+		return problem;
 	}
 
 	@ExceptionHandler({ LockStoreUnavailableException.class, LockClosedException.class,

@@ -20,6 +20,8 @@ import org.openqa.selenium.logging.LoggingPreferences;
  */
 final class Browser {
 
+	static final String MISSING = "There is no Chromium or Chrome with its chromedriver on the PATH";
+
 	private static final Optional<Path> DRIVER = find("chromedriver");
 
 	private static final Optional<Path> BINARY = Stream
@@ -47,6 +49,9 @@ final class Browser {
 		// It opens nothing but our own page, and containers may have neither user
 		// namespaces nor much shared memory
 		options.addArguments("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--window-size=1100,1000");
+		// It must not contact any other server
+		options.addArguments("--disable-background-networking", "--disable-component-update", "--disable-sync",
+				"--disable-quic", "--no-first-run", "--disable-gpu");
 		LoggingPreferences logs = new LoggingPreferences();
 		logs.enable(LogType.BROWSER, Level.ALL);
 		options.setCapability(ChromeOptions.LOGGING_PREFS, logs);

@@ -1,82 +1,30 @@
 package io.distributedlock.sample.monitor;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
-import org.awaitility.Awaitility;
-import org.awaitility.core.ConditionFactory;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
 import org.openqa.selenium.WebElement;
-import org.openqa.selenium.chrome.ChromeDriver;
 import org.openqa.selenium.logging.LogEntry;
 import org.openqa.selenium.logging.LogType;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 /**
  * The page in a browser.
  */
-@EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled",
-		disabledReason = "There is no Chromium or Chrome with its chromedriver on the PATH")
-@Tag("full")
-@Timeout(180)
-class PageIntegrationTests extends AbstractMonitorIntegrationTests {
+@EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled", disabledReason = Browser.MISSING)
+class PageIntegrationTests extends AbstractPageIntegrationTests {
 
 	private static final String NASTY = "::<img src=x onerror=\"document.title='run'\"> & 'b' \u202eé/{}";
-
-	private static ChromeDriver browser;
-
-	private final List<LockLease> held = new ArrayList<>();
-
-	@BeforeAll
-	static void openBrowser() {
-		browser = Browser.open();
-	}
-
-	@AfterAll
-	static void closeBrowser() {
-		if (browser != null) {
-			browser.quit();
-		}
-	}
-
-	@BeforeEach
-	void openPage() {
-		browser.get(url());
-		await().until(() -> text("feed"), "Live"::equals);
-	}
-
-	@AfterEach
-	void endEmulation() {
-		browser.executeCdpCommand("Emulation.clearDeviceMetricsOverride", Map.of());
-		browser.executeCdpCommand("Emulation.setEmulatedMedia", Map.of("features", List.of()));
-	}
-
-	@AfterEach
-	void releaseLocks() {
-		this.held.forEach(LockLease::release);
-	}
-
-	@AfterEach
-	void thereIsNoErrorInTheConsole() {
-		assertThat(browser.manage().logs().get(LogType.BROWSER).getAll()).extracting(LogEntry::getMessage).isEmpty();
-	}
 
 	@Test
 	void pageOfAnotherSiteCanDoNothing() {
@@ -178,7 +126,7 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 		for (int round = 0; round < 2; round++) {
 			String before = text("once");
 			button.click();
-			await().until(() -> !text("once").equals(before));
+			await().until(() -> !text("once").equals(before) && !isBusy("double-click"));
 			assertThat(text("twice")).contains("Charged twice", "0 refused");
 			assertThat(text("once")).contains("Charged once", "1 refused");
 		}
@@ -198,8 +146,6 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 
 	@Test
 	void showsTheLastRunOfTheJobOnAnyInstanceAndWhetherAClickHasStartedIt() {
-		// The idle lock of an earlier run
-		this.redis.delete("lock:{stock-check}");
 		this.redis.opsForValue()
 			.set("lock:{stock-check}:job", "1 owner=sample-app@elsewhere/7:x#1 start=1000 end=4000 error=<img>");
 		await().untilAsserted(() -> assertThat(text("jobs")).contains("stock-check", "sample-app@elsewhere/7",
@@ -215,6 +161,7 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 		await().untilAsserted(
 				() -> assertThat(text("jobs")).contains("succeeded", "/" + ProcessHandle.current().pid(), "05:00:00")
 					.doesNotContain("–"));
+		await().until(() -> !isBusy("check"));
 	}
 
 	@Test
@@ -319,14 +266,22 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 		assertThat(browser.findElement(By.cssSelector("#locks tbody th")).getAriaRole()).isEqualTo("rowheader");
 	}
 
-	private LockLease hold(String name) {
-		return hold(LockSpec.of(name));
-	}
-
-	private LockLease hold(LockSpec spec) {
-		LockLease lease = this.locks.acquireAsync(spec).join();
-		this.held.add(lease);
-		return lease;
+	@ParameterizedTest
+	@ValueSource(ints = { 375, 1280 })
+	void locksAndTheFocusedButtonAreBothOnTheScreen(int width) {
+		hold("watched");
+		browser.executeCdpCommand("Emulation.setDeviceMetricsOverride",
+				Map.of("width", width, "height", 720, "deviceScaleFactor", 1, "mobile", width < 600));
+		await().until(this::keys, List.of("watched")::equals);
+		assertThat((List<?>) browser.executeScript("""
+				const visible = each => {
+					const { x, y, width, height } = each.getBoundingClientRect();
+					return each.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+				};
+				return [...document.querySelectorAll('main button')].filter(button => {
+					button.focus();
+					return !visible(button) || !visible(document.querySelector('#locks tbody th'));
+				}).map(button => button.textContent)""")).isEmpty();
 	}
 
 	/**
@@ -356,41 +311,6 @@ class PageIntegrationTests extends AbstractMonitorIntegrationTests {
 
 	private static void emulate(Map<String, String> feature) {
 		browser.executeCdpCommand("Emulation.setEmulatedMedia", Map.of("features", List.of(feature)));
-	}
-
-	private static void type(String field, String value) {
-		WebElement input = browser.findElement(By.name(field));
-		input.clear();
-		input.sendKeys(value);
-	}
-
-	private static void press(Keys key) {
-		browser.switchTo().activeElement().sendKeys(key);
-	}
-
-	private static String text(String id) {
-		return browser.findElement(By.id(id)).getText();
-	}
-
-	private static String verdict(String result) {
-		return browser.findElement(By.cssSelector("#" + result + " .verdict")).getText();
-	}
-
-	private List<?> keys() {
-		return (List<?>) browser.executeScript(
-				"return [...document.querySelectorAll('#locks tbody tr:not(.gone) th')].map(key => key.textContent)");
-	}
-
-	private static WebElement button(String key) {
-		return browser.findElements(By.cssSelector("#locks tbody button"))
-			.stream()
-			.filter((button) -> button.getAccessibleName().equals("Release " + key + " by force"))
-			.findFirst()
-			.orElseThrow();
-	}
-
-	private static ConditionFactory await() {
-		return Awaitility.await().atMost(Duration.ofSeconds(60)).ignoreExceptions();
 	}
 
 }

@@ -40,4 +40,11 @@ class PageSourceTests {
 			.allSatisfy((quote) -> assertThat(quote).doesNotContain("${").doesNotContainPattern("= [A-Z_]+\\b"));
 	}
 
+	@Test
+	void saleSaysThatTheRedlockProfileOverridesTheQuotedPermits() throws IOException {
+		assertThat(Path.of("src/main/resources/application-redlock.yml")).content().contains("permits: 1");
+		assertThat(Path.of("src/main/resources/static/index.html")).content()
+			.containsIgnoringWhitespaces("Redlock has no semaphores, so the profile <code>redlock</code> has only one");
+	}
+
 }

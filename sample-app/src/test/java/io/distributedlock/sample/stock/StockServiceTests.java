@@ -1,6 +1,7 @@
 package io.distributedlock.sample.stock;
 
 import java.time.Duration;
+import java.util.OptionalInt;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
@@ -16,14 +17,20 @@ import static org.mockito.Mockito.mock;
 
 class StockServiceTests {
 
-	private final StockRoom room = mock(StockRoom.class);
+	private final StockRepository repository = mock(StockRepository.class);
 
 	private final LockLease lease = mock(LockLease.class);
 
 	@Test
 	void counts() {
-		given(this.room.get("pear")).willReturn(3);
+		given(this.repository.find("pear")).willReturn(OptionalInt.of(3));
 		assertThat(service(Duration.ZERO).count("pear", this.lease)).isEqualTo(3);
+	}
+
+	@Test
+	void countsNoUnitsOfAnArticleThatWasNeverStocked() {
+		given(this.repository.find("pear")).willReturn(OptionalInt.empty());
+		assertThat(service(Duration.ZERO).count("pear", this.lease)).isZero();
 	}
 
 	@Test
@@ -48,8 +55,9 @@ class StockServiceTests {
 	}
 
 	private StockService service(Duration stocktakingTime) {
-		return new StockService(this.room, new SampleProperties(Duration.ZERO, stocktakingTime, Duration.ZERO,
-				Duration.ZERO, new SampleProperties.Redis(0)));
+		SampleProperties properties = new SampleProperties(Duration.ZERO, stocktakingTime, Duration.ZERO, Duration.ZERO,
+				new SampleProperties.Redis(0));
+		return new StockService(new StockRoom(this.repository, properties), properties);
 	}
 
 }

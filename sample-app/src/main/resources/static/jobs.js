@@ -1,0 +1,73 @@
+/*
+ * The scheduled job: its status, and a run by hand.
+ */
+
+import { byId, duration, element, reason, send, setText, whileBusy } from './common.js';
+
+const POLL_MILLIS = 250;
+
+const dateAndTime = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit',
+  second: '2-digit', hourCycle: 'h23' });
+let readingJobs = false;
+
+/** Resolves to nothing if the status is unknown. */
+async function readJobs() {
+  return (await send('GET', 'actuator/locks?scope=jobs').catch(() => ({}))).jobs;
+}
+
+export async function showJobs() {
+  if (readingJobs) {
+    return;
+  }
+  readingJobs = true;
+  const jobs = await readJobs();
+  readingJobs = false;
+  byId('jobs').classList.toggle('stale', !jobs);
+  const shown = byId('jobs').tBodies[0];
+  const fresh = jobs?.map(jobRow);
+  // Unchanged rows stay, and with them the selection and the place of a screen reader
+  if (fresh && fresh.map((row) => row.textContent).join('') !== shown.textContent) {
+    shown.replaceChildren(...fresh);
+  }
+}
+
+function jobRow(job) {
+  const time = (instant) => instant && dateAndTime.format(new Date(instant));
+  const outcome = (job.outcome === 'none') ? 'not run yet' : job.outcome;
+  const cells = {
+    'Instance': job.instance,
+    'Outcome': job.exception ? `${outcome}: ${job.exception.split('.').pop()}` : outcome,
+    'Last start': time(job.lastStart),
+    'Duration': Number.isFinite(job.durationMillis) ? duration(job.durationMillis) : null,
+    'Last success': time(job.lastSuccess),
+    'Next due': time(job.nextDue),
+  };
+  const row = element('tr', '', { role: 'row' });
+  row.append(element('th', job.name, { role: 'rowheader', scope: 'row' }),
+    ...Object.entries(cells).map(([label, text]) => element('td', text ?? '–', { role: 'cell', 'data-label': label })));
+  return row;
+}
+
+async function endOfRun() {
+  do {
+    await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
+  }
+  while ((await readJobs())?.some((job) => job.outcome === 'running'));
+}
+
+// The button is busy for the whole run, or the second half of a double click would report the first as an obstacle
+byId('check').addEventListener('click', () => whileBusy([byId('check')], async () => {
+  const notice = byId('checked');
+  try {
+    await send('POST', 'jobs/stock-check?wait=false');
+    setText(notice, 'Your click started the job, and that run is going on.');
+    await endOfRun();
+    // A later action may have removed the notice
+    if (notice.textContent) {
+      setText(notice, 'Your click started the job.');
+    }
+  }
+  catch (error) {
+    setText(notice, (error.status === 423) ? 'The job was busy, so your click did not start it.' : reason(error), true);
+  }
+}));

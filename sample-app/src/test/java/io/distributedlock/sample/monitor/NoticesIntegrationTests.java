@@ -1,0 +1,154 @@
+package io.distributedlock.sample.monitor;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+
+import io.distributedlock.LockLease;
+import io.distributedlock.LockSpec;
+import io.lettuce.core.api.async.RedisListAsyncCommands;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.openqa.selenium.By;
+import org.openqa.selenium.Keys;
+import org.openqa.selenium.logging.LogType;
+
+import org.springframework.data.redis.core.RedisCallback;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * The page does what the user meant, and says truthfully what has happened.
+ */
+@EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled", disabledReason = Browser.MISSING)
+class NoticesIntegrationTests extends AbstractPageIntegrationTests {
+
+	@Test
+	void enterInAFieldSellsWithTheLock() {
+		type("units", "1");
+		type("buyers", "2");
+		press(Keys.ENTER);
+		await().until(() -> (text("without") + text("with")).contains("sold"));
+		assertThat(verdict("without")).isEqualTo("Not tried yet");
+		assertThat(verdict("with")).isEqualTo("Exact");
+	}
+
+	@Test
+	void numberWithAnExponentIsThatNumber() {
+		sell("1e2", "2.0", true);
+		assertThat(awaitEndOfSale("with")).contains("Exact", "2 sold", "stock level 98");
+	}
+
+	@Test
+	void invalidNumberStartsNoSale() {
+		sell("1.5", "2", false);
+		assertThat(verdict("without")).isEqualTo("Not tried yet");
+	}
+
+	@Test
+	void wrongStockLevelIsShownBesideTheRightOne() {
+		List<LockLease> cashiers = beginSaleThatWaitsForTheCashiers();
+		this.redis.opsForValue().set("stock:ticket", "13");
+		cashiers.forEach(LockLease::release);
+		assertThat(awaitEndOfSale("with")).contains("Stock level wrong by 9", "stock level 13 instead of 4");
+	}
+
+	@Test
+	void saleIsInterruptedIfRedisHangsAfterATicketWasSold() {
+		List<LockLease> cashiers = beginSaleThatWaitsForTheCashiers();
+		// Redis answers nothing more on the shop's shared connection until the push
+		this.redis.execute((RedisCallback<?>) (connection) -> {
+			@SuppressWarnings("unchecked")
+			var commands = (RedisListAsyncCommands<byte[], byte[]>) connection.getNativeConnection();
+			return commands.blpop(60, new byte[] { 1 });
+		});
+		try {
+			cashiers.forEach(LockLease::release);
+			assertThat(awaitEndOfSale("with")).contains("Sale interrupted", "Tickets may have been sold");
+		}
+		finally {
+			// A pipeline has a connection of its own
+			this.redis.executePipelined(
+					(RedisCallback<?>) (connection) -> connection.listCommands().lPush(new byte[] { 1 }, new byte[0]));
+			browser.manage().logs().get(LogType.BROWSER);
+		}
+	}
+
+	@Test
+	void secondClickOnTheJobLeavesTheNoticeOfTheFirst() {
+		// The second click comes as soon as the first has been answered
+		Object notice = browser.executeAsyncScript("""
+				const [button, notice, done] = arguments;
+				new MutationObserver((changes, observer) => notice.textContent && setTimeout(() => {
+					observer.disconnect();
+					button.click();
+					done(notice.textContent);
+				})).observe(notice, { childList: true });
+				button.click();""", browser.findElement(By.id("check")), browser.findElement(By.id("checked")));
+		assertThat(notice).isEqualTo("Your click started the job, and that run is going on.");
+		await().until(() -> !isBusy("check"));
+		assertThat(text("checked")).isEqualTo("Your click started the job.");
+		await().until(() -> text("jobs"), (jobs) -> jobs.contains("succeeded"));
+	}
+
+	@ParameterizedTest(name = "passed on within the instance: {0}")
+	@ValueSource(booleans = { false, true })
+	void releaseSparesAHolderThatCameAfterTheChosenOne(boolean passedOn) {
+		LockSpec spec = LockSpec.of("chosen").withWaitTime(Duration.ofMinutes(1));
+		LockLease chosen = hold(spec);
+		await().until(this::keys, List.of("chosen")::equals);
+		button("chosen").click();
+		await().until(() -> browser.findElement(By.id("confirm")).isDisplayed());
+		CompletableFuture<LockLease> waiter = passedOn ? this.locks.acquireAsync(spec) : null;
+		chosen.release();
+		try (LockLease next = passedOn ? waiter.join() : hold(spec)) {
+			confirmRelease();
+			assertThat(text("message"))
+				.isEqualTo("The holder that you chose is done with chosen. Nothing was released.");
+			assertThat(next.isHeld()).isTrue();
+		}
+	}
+
+	@Test
+	void laterActionRemovesTheNoticeOfAnEarlierOne() {
+		hold("old");
+		await().until(this::keys, List.of("old")::equals);
+		button("old").click();
+		confirmRelease();
+		assertThat(text("message")).isEqualTo("Released old by force.");
+		sell("1", "1", true);
+		awaitEndOfSale("with");
+		assertThat(text("message")).isEmpty();
+	}
+
+	private List<LockLease> beginSaleThatWaitsForTheCashiers() {
+		List<LockLease> cashiers = Stream.generate(() -> hold(LockSpec.of("cashiers").withPermits(3)))
+			.limit(3)
+			.toList();
+		this.redis.delete("stock:ticket");
+		sell("5", "1", true);
+		await().until(() -> "4".equals(this.redis.opsForValue().get("stock:ticket")));
+		return cashiers;
+	}
+
+	private static void sell(String units, String buyers, boolean locked) {
+		type("units", units);
+		type("buyers", buyers);
+		browser.findElement(By.cssSelector("button[value=" + locked + "]")).click();
+	}
+
+	private static String awaitEndOfSale(String result) {
+		await().until(() -> verdict(result), (verdict) -> !verdict.equals("Selling"));
+		return text(result).replace('\n', ' ');
+	}
+
+	private static void confirmRelease() {
+		await().until(() -> browser.findElement(By.id("confirm")).isDisplayed());
+		browser.findElement(By.cssSelector("#confirm button[value=release]")).click();
+		await().until(() -> !text("message").isEmpty());
+	}
+
+}
