@@ -267,6 +267,24 @@ public abstract class AbstractSharedLockStoreContract extends AbstractStartedSto
 		assertThat(acquire("w")).isGreaterThan(Math.max(first, second));
 	}
 
+	/**
+	 * Otherwise the writer cannot see that a read has outlasted its wait, and the next
+	 * writers keep all readers out.
+	 */
+	@Test
+	void waitingWriterIsToldOfTheSameReaderWhileReadersRenewTheirLeases() {
+		acquire("r1~", LONG.minusSeconds(10));
+		acquire("r2~", LONG.minusSeconds(5));
+		acquire("r3~", LONG.minusSeconds(5));
+		assertThat(enqueue("w").holder()).isEqualTo(owner("r1~"));
+		for (String reader : List.of("r1~", "r2~", "r3~")) {
+			assertThat(renew(reader)).isTrue();
+			assertThat(enqueue("w").holder()).isEqualTo(owner("r1~"));
+		}
+		release("r1~");
+		assertThat(enqueue("w").holder()).isEqualTo(owner("r2~"));
+	}
+
 	@Test
 	void forcedReleaseEndsAllLeases() {
 		this.store.listen();

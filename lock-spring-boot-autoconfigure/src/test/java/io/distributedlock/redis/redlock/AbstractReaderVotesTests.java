@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
+import io.distributedlock.store.AcquireReply.Busy;
 import io.distributedlock.store.AcquireReply.Granted;
 import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.RenewReply;
@@ -68,6 +69,20 @@ abstract class AbstractReaderVotesTests extends AbstractVotesTests {
 			assertThat(node.cli("ZCARD", "lock:{k}:readers")).isEqualTo(2L);
 			assertThat(node.cli("ZCARD", "lock:{k}:votes")).as("with that for all owners before").isEqualTo(3L);
 		});
+	}
+
+	/**
+	 * A node may have voted for a later owner in vain before it gets the restored reader.
+	 */
+	@Test
+	void writerIsToldOfARestoredReader() {
+		String reader = "a@host/1:random#1~";
+		for (RedisServerProcess node : this.nodes.all()) {
+			node.cli("SET", "lock:{k}:fence", "2000", "PX", "60000");
+			assertThat(share(node, "restore", reader, "20000", "1000", "60000")).isEqualTo(1L);
+		}
+		assertThat(acquire(REQUEST)).isInstanceOfSatisfying(Busy.class,
+				(busy) -> assertThat(busy.holder()).isEqualTo(reader));
 	}
 
 	@Test
