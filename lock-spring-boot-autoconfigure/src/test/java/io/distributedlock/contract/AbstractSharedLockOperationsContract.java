@@ -18,7 +18,9 @@ import io.distributedlock.LockLeases;
 import io.distributedlock.LockMode;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.ReleaseOutcome;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.engine.ReleaseMode;
 import io.distributedlock.store.LockState;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
@@ -276,6 +278,64 @@ public abstract class AbstractSharedLockOperationsContract extends AbstractTwoIn
 		Awaitility.await()
 			.atMost(Duration.ofSeconds(limitsPermits() ? 1 : 5))
 			.until(() -> leases.stream().noneMatch(LockLease::isHeld));
+	}
+
+	@Test
+	void forcedReleaseTakesOnlyTheOldestPermit() {
+		assumeThat(limitsPermits()).isTrue();
+		List<LockLease> leases = takeThreePermits(this.here);
+		String oldest = this.here.ownerOf(leases.get(0));
+		LockState before = this.here.forceRelease(this.key).toCompletableFuture().join();
+		assertThat(before.holder()).isEqualTo(oldest);
+		assertThat(before.others()).isEmpty();
+		assertThat(leases).map(LockLease::isHeld).containsExactly(false, true, true);
+		LockSpec permit = this.spec.withPermits(3);
+		assertThat(this.there.tryAcquireAsync(permit).join()).isPresent();
+		assertThat(this.there.tryAcquireAsync(permit).join()).isEmpty();
+	}
+
+	@Test
+	@Tag("full")
+	void anotherInstanceFindsTheOldestPermitAndLetsOneWaiterIn() throws Exception {
+		assumeThat(limitsPermits()).isTrue();
+		needs(Feature.QUEUE);
+		// Unlike the other templates, these pass notes on to their stores
+		LockTemplate holders = new LockTemplate(createStore(), settings("holders", ReleaseMode.SYNC));
+		LockTemplate operator = new LockTemplate(createStore(), settings("operator", ReleaseMode.SYNC));
+		try {
+			assumeThat(operator.store().notes()).isNotNull();
+			List<LockLease> leases = takeThreePermits(holders);
+			soon().until(() -> operator.inspect(this.spec)
+				.holders()
+				.stream()
+				.filter((holder) -> holder.since() != null)
+				.count() == 3);
+			LockSpec permit = this.spec.withPermits(3).withWaitTime(LONG_WAIT);
+			Future<LockLease> waiter = this.there.acquireAsync(permit);
+			awaitWaitingInStore(1);
+			operator.forceRelease(this.key).toCompletableFuture().join();
+			assertThat(waiter.get(5, TimeUnit.SECONDS).isHeld()).isTrue();
+			assertThat(leases).map(LockLease::release)
+				.containsExactly(ReleaseOutcome.LOST, ReleaseOutcome.RELEASED, ReleaseOutcome.RELEASED);
+		}
+		finally {
+			holders.stop();
+			operator.stop();
+		}
+	}
+
+	/**
+	 * Take permits in different milliseconds. The lease of the oldest ends neither first
+	 * nor last.
+	 */
+	private List<LockLease> takeThreePermits(LockTemplate instance) {
+		List<LockLease> leases = new ArrayList<>();
+		for (int seconds : new int[] { 20, 30, 10 }) {
+			leases.add(instance.acquireAsync(this.spec.withPermits(3).withTtl(Duration.ofSeconds(seconds))).join());
+			long taken = System.nanoTime();
+			soon().until(() -> System.nanoTime() - taken > TimeUnit.MILLISECONDS.toNanos(2));
+		}
+		return leases;
 	}
 
 	private void awaitWaitingInStore(int count) {

@@ -127,6 +127,12 @@ public final class CountingStore implements LockStore {
 	}
 
 	@Override
+	public CompletionStage<Boolean> revoke(LeaseRequest lease) {
+		this.others.incrementAndGet();
+		return this.delegate.revoke(lease);
+	}
+
+	@Override
 	public CompletionStage<StoreStatus> status() {
 		return this.delegate.status();
 	}

@@ -24,7 +24,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Scripts use only the keys that they declare. Serverless and other managed services
- * refuse other scripts.
+ * refuse other scripts. {@link RefusedHoldersKeyIntegrationTests} cover the one exception.
  */
 @Timeout(60)
 @Tag("full")
@@ -48,6 +48,8 @@ class DeclaredKeysIntegrationTests {
 				contend(here, there, LockSpec.of("permits").withPermits(3)).join();
 				here.acquire(LockSpec.of("forced"));
 				there.forceRelease("forced").toCompletableFuture().join();
+				here.acquire(LockSpec.of("forced permit").withPermits(2));
+				there.forceRelease("forced permit").toCompletableFuture().join();
 				there.store().scan(null, 10).toCompletableFuture().join();
 			}
 			finally {

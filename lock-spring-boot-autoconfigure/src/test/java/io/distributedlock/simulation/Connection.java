@@ -78,8 +78,13 @@ final class Connection implements LockStore {
 	}
 
 	@Override
+	public CompletionStage<Boolean> revoke(LeaseRequest lease) {
+		return send("revoke", lease, () -> this.simulation.server.revoke(lease));
+	}
+
+	@Override
 	public CompletionStage<Void> start(String name, StoreListener engine) {
-		return this.store.start(name, new StoreListener() {
+		return this.simulation.server.start(name, new StoreListener() {
 
 			@Override
 			public void hinted(String owner) {
