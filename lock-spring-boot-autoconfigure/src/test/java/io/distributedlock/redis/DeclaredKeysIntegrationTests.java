@@ -24,7 +24,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Scripts use only the keys that they declare. Serverless and other managed services
- * refuse other scripts. {@link RefusedHoldersKeyIntegrationTests} cover the one exception.
+ * refuse other scripts. {@link RefusedHoldersKeyIntegrationTests} cover the one
+ * exception.
  */
 @Timeout(60)
 @Tag("full")

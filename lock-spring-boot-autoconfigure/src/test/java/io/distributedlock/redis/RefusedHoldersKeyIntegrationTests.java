@@ -44,7 +44,8 @@ class RefusedHoldersKeyIntegrationTests {
 	@Test
 	void writerIsToldOfTheReaderWhoseLeaseEndsLastAndGetsItsTurn() {
 		DocumentedUser.create(this.redis, "resetkeys", "~lock:{*}", "~lock:{*}:fence", "~lock:{*}:queue");
-		this.readers = Turns.prolong(new RedisLockStore(TestStores.factory(this.redis), "lock:", Duration.ofMinutes(1)));
+		this.readers = Turns
+			.prolong(new RedisLockStore(TestStores.factory(this.redis), "lock:", Duration.ofMinutes(1)));
 		this.writers = DocumentedUser.store(this.redis);
 		join(this.readers.start("readers@host/1:x", mock()));
 		join(this.writers.start("writers@host/1:x", mock()));
