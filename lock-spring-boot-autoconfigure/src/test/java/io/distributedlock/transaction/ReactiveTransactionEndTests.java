@@ -1,8 +1,10 @@
 package io.distributedlock.transaction;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockLease;
@@ -19,6 +21,8 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -41,6 +45,7 @@ import org.springframework.transaction.reactive.TransactionalOperator;
 import org.springframework.transaction.support.DefaultTransactionDefinition;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatException;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
@@ -183,6 +188,61 @@ class ReactiveTransactionEndTests {
 		}));
 		assertThatIllegalStateException().isThrownBy(this.transaction.transactional(body)::block);
 		awaitHeld(false);
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void lockInsideATransactionOutlastsTheCleanupAfterACheckedException(boolean ofDriver) {
+		this.manager.reply.tryEmitError(new IOException());
+		Mono<Void> body = this.stock.sell(Mono.empty()).then(register(new TransactionSynchronization() {
+
+			@Override
+			public Mono<Void> beforeCommit(boolean readOnly) {
+				return ofDriver ? Mono.empty() : Mono.error(new IOException());
+			}
+
+		}));
+		VirtualTimeScheduler time = VirtualTimeScheduler.getOrSet();
+		try {
+			assertThatException().isThrownBy(this.transaction.transactional(body)::block)
+				.withCauseInstanceOf(IOException.class);
+			Patience.await().until(() -> time.getScheduledTaskCount() > 0);
+			time.advanceTimeBy(Duration.ofMillis(1999));
+			assertThat(isHeld()).isTrue();
+			Patience.await().until(() -> {
+				time.advanceTimeBy(Duration.ofMillis(1));
+				return !isHeld();
+			});
+		}
+		finally {
+			VirtualTimeScheduler.reset();
+		}
+	}
+
+	@Test
+	void suspendedTransactionIsNotTakenForOneThatHasEnded() {
+		this.manager.reply.tryEmitEmpty();
+		Sinks.Empty<Void> work = Sinks.empty();
+		Mono<Void> apart = TransactionalOperator
+			.create(this.manager, new DefaultTransactionDefinition(TransactionDefinition.PROPAGATION_NOT_SUPPORTED))
+			.transactional(work.asMono());
+		VirtualTimeScheduler time = VirtualTimeScheduler.getOrSet();
+		AtomicInteger checks = new AtomicInteger();
+		UnreportedEnd probe = UnreportedEnd.watch(new Object(), () -> checks.incrementAndGet() < 0, Thread::yield);
+		try {
+			this.transaction.transactional(this.stock.sell(Mono.empty()).then(apart)).subscribe();
+			Patience.await().until(() -> work.currentSubscriberCount() > 0);
+			checks.set(0);
+			Patience.await().until(() -> checks.get() >= 3);
+			time.advanceTimeBy(Duration.ofMinutes(1));
+			assertThat(isHeld()).isTrue();
+			work.tryEmitEmpty();
+			awaitHeld(false);
+		}
+		finally {
+			probe.cancel();
+			VirtualTimeScheduler.reset();
+		}
 	}
 
 	@Test
