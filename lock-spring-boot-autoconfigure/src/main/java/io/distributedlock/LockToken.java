@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * It is random. Only {@link #text()} and the serialized form reveal it: the store has a
  * hash.
  * <p>
+ * While the store is unavailable, each call with a lock token retries for its wait time.
+ * <p>
  * These cases are rare:
  * <ul>
  * <li>If the lock token is made in a transaction, other threads can use it after the
@@ -31,9 +33,18 @@ import org.jspecify.annotations.Nullable;
  * {@code ttl} of the {@link LockSpec}.
  * <li>If an operator releases the lock by force, the lock token is invalid, and a running
  * action loses its lease.
+ * <li>If Redis restarts from a snapshot, a lock token that has ended since is valid
+ * again. A fenced use is refused, and ends it, if a later holder has passed the fence. So
+ * is the first lock token of a fenced key after the clock of Redis was set back behind
+ * that key's last holder.
  * <li>A {@code maxHold} limits the first time and each extension, but not their number.
  * <li>While a node of Redlock does not reply, a use can prolong the lock token by up to
  * the {@code ttl} of an earlier use.
+ * <li>A node of Redlock that has restarted without its data, or has missed the
+ * acquisition, does not know the lock token. If it then lacks a majority because another
+ * node is down, using it throws a {@link LockStoreUnavailableException}.
+ * <li>The lease of a {@code Mono} or {@code Flux} method cannot become a lock token,
+ * because the methods for lock tokens block.
  * <li>In meters and events, each call of {@code execute} or {@code release} counts as one
  * hold.
  * </ul>

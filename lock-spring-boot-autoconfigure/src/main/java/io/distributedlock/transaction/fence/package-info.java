@@ -14,6 +14,8 @@
  * itself, lose its lock, and then displace its successor. So a holder that finds a higher
  * fencing token asks the store whether it still has the lock. The higher number alone
  * proves nothing, as fencing tokens can restart lower after the store has lost its data.
+ * Only a lock token is refused for it, because a snapshot of the store can bring back one
+ * that has ended.
  * <p>
  * Begin with {@code FenceRegistry}.
  */

@@ -14,11 +14,15 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
+import io.distributedlock.InvalidLockTokenException;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
+import io.distributedlock.LockToken;
 import io.distributedlock.application.database.DatabaseServer;
+import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.LockStore;
 import org.hibernate.resource.jdbc.spi.PhysicalConnectionHandlingMode;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -52,6 +56,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.BDDMockito.willReturn;
+import static org.mockito.Mockito.mock;
 
 /**
  * The contract of the fence, on H2. Subclasses run it on other databases.
@@ -445,6 +452,44 @@ class FenceIntegrationTests {
 		})).toList();
 		assertThat(both).allSatisfy((each) -> assertThat(each).succeedsWithin(Duration.ofSeconds(100)));
 		assertThat(balance()).isPositive().isEqualTo(commits.get());
+	}
+
+	/**
+	 * A row with a higher fencing token is what a lock token meets after a snapshot has
+	 * brought it back, or after the clock of Redis was set back.
+	 */
+	@ParameterizedTest
+	@ValueSource(longs = { 1, 3_600_000_000L })
+	void lockTokenIsRefusedAfterALaterHolderButTheNextOneIsNot(long ahead) {
+		LockStore redis = mock(LockStore.class, delegatesTo(new MemoryLockStore()));
+		willReturn("redis").given(redis).mode();
+		// With this option, an update does not count a row that it leaves unchanged
+		String options = this.url.matches("jdbc:(mysql|mariadb).*") ? "&useAffectedRows=true" : "";
+		try (Instance editors = new Instance(this.url + options, false, 1, redis)) {
+			LockToken ended = edit(editors);
+			save(editors, ended);
+			save(editors, ended);
+			this.sql.update("update distributed_lock_fence set holder = 7, token = token + ?", ahead);
+			assertThatExceptionOfType(InvalidLockTokenException.class).isThrownBy(() -> save(editors, ended))
+				.withMessageContaining("a later holder has passed its fence");
+			assertThat(balance()).isEqualTo(2);
+			assertThat(this.sql.queryForObject("select holder from distributed_lock_fence", Long.class)).isEqualTo(7);
+			save(editors, edit(editors));
+			assertThat(balance()).isEqualTo(3);
+		}
+	}
+
+	private static LockToken edit(Instance instance) {
+		return instance.locks()
+			.execute(WALLET.withFenced(false).withWaitTime(Duration.ZERO),
+					(lease) -> lease.toLockToken(Duration.ofMinutes(5)));
+	}
+
+	private static void save(Instance instance, LockToken token) {
+		instance.locks().execute(WALLET.withFenced(false), token, (lease) -> {
+			instance.wallets().deposit(1, 1);
+			return "saved";
+		});
 	}
 
 	/**

@@ -10,6 +10,8 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.application.database.SqlFilter;
 import io.distributedlock.application.fence.Wallets.Balances;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.store.LockStore;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -70,6 +72,10 @@ final class Instance implements AutoCloseable {
 	 * Start an instance. That with JPA has no auto-commit.
 	 */
 	Instance(String url, boolean jpa, int connections) {
+		this(url, jpa, connections, new MemoryLockStore());
+	}
+
+	Instance(String url, boolean jpa, int connections, LockStore store) {
 		this.pool.setJdbcUrl(url);
 		this.pool.setMaximumPoolSize(connections);
 		this.pool.setAutoCommit(!jpa);
@@ -81,6 +87,7 @@ final class Instance implements AutoCloseable {
 			.of("distributed-lock.store=memory", "distributed-lock.fence.initialize-schema=always",
 					"distributed-lock.wait-time=60s", "distributed-lock.fence.timeout=2s")
 			.applyTo(this.context);
+		this.context.registerBean(LockStore.class, () -> store);
 		this.context.registerBean(AbstractPlatformTransactionManager.class, () -> this.manager);
 		this.context.registerBean(Wallets.class,
 				() -> new Wallets(this.balances, (balance) -> this.afterRead.accept(balance)));
