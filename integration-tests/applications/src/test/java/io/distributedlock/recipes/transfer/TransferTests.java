@@ -98,6 +98,20 @@ class TransferTests {
 		assertBalances(90, 10);
 	}
 
+	@Test
+	void facadeThatTakesBothLocksCommitsBothCallsOrNeither(@Autowired Facade facade) {
+		facade.transfer(this.from, this.to, 10);
+		assertThatExceptionOfType(NoSuchElementException.class).isThrownBy(() -> facade.transfer(this.from, -1, 10));
+		assertBalances(90, 10);
+	}
+
+	@Test
+	void facadeWithoutLocksIsRefused(@Autowired Facade facade) {
+		assertThatIllegalStateException().isThrownBy(() -> facade.transferWithoutLocks(this.from, this.to, 10))
+			.withMessageContaining("put the fenced lock on the outermost method");
+		assertBalances(100, 0);
+	}
+
 	private void assertBalances(long source, long target) {
 		assertThat(this.accounts.findById(this.from).orElseThrow().getCents()).isEqualTo(source);
 		assertThat(this.accounts.findById(this.to).orElseThrow().getCents()).isEqualTo(target);
@@ -105,7 +119,7 @@ class TransferTests {
 
 	@Configuration(proxyBeanMethods = false)
 	@EnableAutoConfiguration
-	@Import(Bank.class)
+	@Import({ Bank.class, Facade.class, Wallets.class })
 	static class Application {
 
 	}
