@@ -2,6 +2,8 @@ package io.distributedlock.transaction;
 
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 
 import io.distributedlock.LockLease;
@@ -137,11 +139,23 @@ class BrokenCommitTests {
 	}
 
 	@Test
-	void threadWithoutALockIsNotWatched() {
-		start(Access.JDBC);
-		assertFails(Fault.at("commit", new Cut()),
-				() -> this.transaction.executeWithoutResult((status) -> this.till.deposit()));
-		assertThat(this.log.warnings()).noneMatch((warning) -> warning.contains("may still commit"));
+	void threadWithoutALockCallsTheDriverAsWithoutTheLibrary() {
+		start(Access.HIBERNATE_THAT_RELEASES);
+		this.transaction.executeWithoutResult((status) -> this.till.deposit());
+		List<String> withLibrary = callsOfADeposit();
+		this.till.manager().setTransactionExecutionListeners(List.of());
+		assertThat(withLibrary).contains("commit").isEqualTo(callsOfADeposit());
+		assertThat(this.till.balance()).isEqualTo(3);
+	}
+
+	private List<String> callsOfADeposit() {
+		List<String> calls = new CopyOnWriteArrayList<>();
+		this.transaction.executeWithoutResult((status) -> {
+			this.till.deposit();
+			this.till.fault = calls::add;
+		});
+		this.till.fault = Fault.NONE;
+		return calls;
 	}
 
 	@Test

@@ -40,6 +40,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.EnumSource.Mode;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.AdditionalAnswers;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -56,7 +57,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.catchThrowable;
-import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.BDDMockito.willReturn;
 import static org.mockito.Mockito.mock;
 
@@ -461,7 +461,7 @@ class FenceIntegrationTests {
 	@ParameterizedTest
 	@ValueSource(longs = { 1, 3_600_000_000L })
 	void lockTokenIsRefusedAfterALaterHolderButTheNextOneIsNot(long ahead) {
-		LockStore redis = mock(LockStore.class, delegatesTo(new MemoryLockStore()));
+		LockStore redis = mock(LockStore.class, AdditionalAnswers.delegatesTo(new MemoryLockStore()));
 		willReturn("redis").given(redis).mode();
 		// With this option, an update does not count a row that it leaves unchanged
 		String options = this.url.matches("jdbc:(mysql|mariadb).*") ? "&useAffectedRows=true" : "";
