@@ -220,6 +220,7 @@ class ReactiveTransactionEndTests {
 	}
 
 	@Test
+	@Tag("full")
 	void suspendedTransactionIsNotTakenForOneThatHasEnded() {
 		this.manager.reply.tryEmitEmpty();
 		Sinks.Empty<Void> work = Sinks.empty();

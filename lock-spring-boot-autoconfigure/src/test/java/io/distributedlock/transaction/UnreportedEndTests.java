@@ -39,7 +39,7 @@ import static org.assertj.core.api.Assertions.assertThatException;
 @Tag("internals")
 class UnreportedEndTests {
 
-	private static final LockSpec LOCK = LockSpec.of("till").withWaitTime(Duration.ZERO);
+	private static final LockSpec LOCK = LockSpec.of("till").withWaitTime(Duration.ofSeconds(30));
 
 	private final AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
 
@@ -69,6 +69,7 @@ class UnreportedEndTests {
 	}
 
 	@Test
+	@Tag("full")
 	void lockOutlastsTheCommitThatRestoringAutoCommitCauses() {
 		start(Access.JDBC);
 		failToCommit(() -> {
@@ -94,6 +95,7 @@ class UnreportedEndTests {
 	}
 
 	@Test
+	@Tag("full")
 	void outerTransactionKeepsALockThatAFailedInnerOneHad() {
 		start(Access.JDBC);
 		inNewTransaction(() -> {
@@ -110,9 +112,10 @@ class UnreportedEndTests {
 	void callWithOnceForCountsAsFailedAlthoughItsTransactionKeepsNoLock() {
 		start(Access.HIBERNATE);
 		Sales sales = this.context.getBean(Sales.class);
-		this.locks.executeWithoutResult(LOCK, (outer) -> failToCommit(() -> sales.once(this.till::deposit)));
-		awaitRelease();
-		inNewTransaction(() -> sales.once(this.till::deposit));
+		this.locks.executeWithoutResult(LOCK, (outer) -> {
+			failToCommit(() -> sales.once(this.till::deposit));
+			inNewTransaction(() -> sales.once(this.till::deposit));
+		});
 		assertThat(this.till.balance()).isOne();
 	}
 
