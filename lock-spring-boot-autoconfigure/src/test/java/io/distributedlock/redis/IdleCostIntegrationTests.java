@@ -82,13 +82,14 @@ class IdleCostIntegrationTests {
 		Instance redlock = startRedlock();
 		int credentials = sentinel.credentials().get();
 
-		awaitBudgets(new Budget(standalone, 0, 0), new Budget(sentinel, 2 * 10, 0), new Budget(nodes, 2 * 5, 0),
-				new Budget(cluster, 0, 0), new Budget(redlock, 3 * 2, 0));
+		// Each primary gets an INFO a second, over a connection of its own
+		awaitBudgets(new Budget(standalone, 1, 0), new Budget(sentinel, 2 * 10, 0), new Budget(nodes, 2 * 5 + 1, 0),
+				new Budget(cluster, 3, 0), new Budget(redlock, 3 * 2, 0));
 		RedisServerProcess replica = shards.replicas().get(0);
 		List.of(single, sentinels.sentinels().get(0), replicated.replica(), replica, redlock.servers().get(0))
 			.forEach(RedisServerProcess::kill);
-		awaitBudgets(new Budget(standalone, 0, 2 * 2), new Budget(sentinel, 10, 1), new Budget(nodes, 5, 1),
-				new Budget(cluster, 1, 0), new Budget(redlock, 2 * 2, 1));
+		awaitBudgets(new Budget(standalone, 0, 3 * 2), new Budget(sentinel, 10, 1), new Budget(nodes, 5 + 1, 1),
+				new Budget(cluster, 3 + 1, 0), new Budget(redlock, 2 * 2, 1));
 		assertThat(sentinel.credentials()).as("calls of the application's factory").hasValue(credentials);
 
 		replica.restart();
