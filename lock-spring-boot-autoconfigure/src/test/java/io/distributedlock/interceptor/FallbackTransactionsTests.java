@@ -26,12 +26,15 @@ import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.UnexpectedRollbackException;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.Assert;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 /**
@@ -63,6 +66,18 @@ class FallbackTransactionsTests {
 		whileBusy(this.runner.withUserConfiguration(TransactionsFirst.class), (printer, sql) -> {
 			printer.print("report");
 			assertThat(sql.queryForList("select name from queue", String.class)).containsExactly("report");
+		});
+	}
+
+	@Test
+	void fallbackThatThrowsRollsBackTheTransactionOfItsCaller() {
+		whileBusy(this.runner, (context) -> {
+			context.getBean(JdbcTemplate.class).execute("create table queue (name varchar(20))");
+			Printer printer = context.getBean(Printer.class);
+			assertThatExceptionOfType(UnexpectedRollbackException.class)
+				.isThrownBy(() -> context.getBean(TransactionTemplate.class)
+					.executeWithoutResult(
+							(status) -> assertThatIllegalArgumentException().isThrownBy(() -> printer.print(""))));
 		});
 	}
 
