@@ -136,4 +136,14 @@ final class RedisServers implements KeyScan.Nodes {
 		Connections.close(this.connection);
 	}
 
+	/**
+	 * Close a connection to a Cluster before its client is shut down, which would close
+	 * the connections to the nodes twice and log warnings. Blocks for a moment.
+	 */
+	void prepareShutdown() {
+		if (this.connection instanceof StatefulRedisClusterConnection<byte[], byte[]>) {
+			Connections.closeFully(this.connection);
+		}
+	}
+
 }
