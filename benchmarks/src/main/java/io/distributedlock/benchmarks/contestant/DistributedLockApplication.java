@@ -29,6 +29,11 @@ final class DistributedLockApplication implements LockedCalls, ReactiveCalls {
 	}
 
 	@Override
+	public void callJoined(String day, String room, Runnable body) {
+		this.orders.book(day, room, body);
+	}
+
+	@Override
 	public void callOnce(String key, Runnable body) {
 		this.orders.place(key, body);
 	}
@@ -64,6 +69,11 @@ final class DistributedLockApplication implements LockedCalls, ReactiveCalls {
 
 		@DistributedLock(name = "cart", key = "#cartId", onceFor = "10s")
 		void place(String cartId, Runnable body) {
+			body.run();
+		}
+
+		@DistributedLock(name = "room", key = "#day + '-' + #room")
+		void book(String day, String room, Runnable body) {
 			body.run();
 		}
 

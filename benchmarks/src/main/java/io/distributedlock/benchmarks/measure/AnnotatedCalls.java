@@ -30,12 +30,14 @@ public record AnnotatedCalls(String id, Duration roundTrip, Topology topology, L
 	static List<AnnotatedCalls> all() {
 		List<Entry> own = entries(CallKeys.OWN, Contestant.BARE, Contestant.APP_OURS, Contestant.APP_SHEDLOCK,
 				Contestant.APP_SPRING, Contestant.REDISSON);
+		List<Entry> joined = entries(CallKeys.OWN_JOINED, Contestant.BARE, Contestant.APP_OURS);
 		List<Entry> once = entries(CallKeys.ONCE, Contestant.BARE, Contestant.APP_OURS);
 		List<Entry> redisson = entries(CallKeys.OWN, Contestant.BARE, Contestant.APP_OURS, Contestant.REDISSON);
 		return List.of(
 				new AnnotatedCalls("annotated-loopback", Duration.ZERO, Topology.SINGLE,
 						List.of(new CallRow("annotated-64-threads", "64 threads, loopback", 64, own),
-								new CallRow("annotated-1-thread", "one thread, loopback", 1, own))),
+								new CallRow("annotated-1-thread", "one thread, loopback", 1, own),
+								new CallRow("annotated-joined", "64 threads, joined keys, loopback", 64, joined))),
 				new AnnotatedCalls("annotated-1-ms", Duration.ofMillis(1), Topology.SINGLE,
 						List.of(new CallRow("annotated-1-ms", "64 threads, 1 ms", 64, own))),
 				new AnnotatedCalls("annotated-cluster", Duration.ZERO, Topology.CLUSTER,

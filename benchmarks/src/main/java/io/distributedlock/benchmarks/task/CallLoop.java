@@ -52,6 +52,7 @@ public record CallLoop(int threads, CallKeys keys, Duration time) implements Tas
 			this.ran = false;
 			switch (this.keys) {
 				case OWN -> this.calls.call(id, this);
+				case OWN_JOINED -> this.calls.callJoined("2027-01-05", id, this);
 				case ONCE -> this.calls.callOnce(Long.toString(LAST_NEW_KEY.incrementAndGet()), this);
 			}
 			Assert.state(this.ran, "The method was skipped");
