@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * Runs the tests of snapshots on MariaDB.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class SnapshotsOnMariaDbIntegrationTests extends AbstractSnapshotTests {
 
 	@Override

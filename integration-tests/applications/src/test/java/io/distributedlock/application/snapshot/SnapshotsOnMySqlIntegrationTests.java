@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * Runs the tests of snapshots on MySQL.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class SnapshotsOnMySqlIntegrationTests extends AbstractSnapshotTests {
 
 	@Override

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * Runs the tests of snapshots on PostgreSQL.
  */
 @Tag("full")
+@Tag("boot-neutral")
 class SnapshotsOnPostgresIntegrationTests extends AbstractSnapshotTests {
 
 	@Override
