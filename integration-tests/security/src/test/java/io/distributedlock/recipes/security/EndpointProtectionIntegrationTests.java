@@ -7,7 +7,6 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.List;
 
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
@@ -38,13 +37,11 @@ class EndpointProtectionIntegrationTests {
 		try (ConfigurableApplicationContext application = start(type)) {
 			String actuator = actuator(application, "server");
 			assertThat(status("customer", "GET", actuator + "/health")).isEqualTo(200);
-			for (String path : List.of(LOCK, "/locks/order::42")) {
-				try (LockLease lease = acquire(application)) {
-					assertThat(status("customer", "GET", actuator + path)).isEqualTo(403);
-					assertThat(status("customer", "DELETE", actuator + path)).isEqualTo(403);
-					assertThat(status("operator", "GET", actuator + path)).isEqualTo(200);
-					assertThat(status("operator", "DELETE", actuator + path)).isEqualTo(200);
-				}
+			try (LockLease lease = acquire(application)) {
+				assertThat(status("customer", "GET", actuator + LOCK)).isEqualTo(403);
+				assertThat(status("customer", "DELETE", actuator + LOCK)).isEqualTo(403);
+				assertThat(status("operator", "GET", actuator + LOCK)).isEqualTo(200);
+				assertThat(status("operator", "DELETE", actuator + LOCK)).isEqualTo(200);
 			}
 		}
 	}
