@@ -174,8 +174,6 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 	@Test
 	void startOfTheJobTellsWhetherItWasBusy() {
 		String start = "/jobs/stock-check?wait=false";
-		// The idle lock of an earlier run
-		this.redis.delete("lock:{stock-check}");
 		try (LockLease running = this.locks.acquire(LockSpec.of("stock-check"))) {
 			assertThat(send(HttpMethod.POST, start).getStatusCode().value()).isEqualTo(423);
 			assertThat(send(HttpMethod.POST, "/jobs/stock-check").getStatusCode().value()).isEqualTo(204);
