@@ -2,7 +2,6 @@ package io.distributedlock.callers;
 
 import java.time.Duration;
 import java.util.LinkedHashSet;
-import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 
@@ -66,13 +65,11 @@ public final class StuckHolders {
 	 * Check the holders of a lock for which a caller has waited until its time was over.
 	 * This may take a stack, so it must not run on a thread of the store.
 	 * @param waiter the caller
-	 * @param ttl the caller's time to live, which stands in for that of a holder whose
-	 * release does not publish it
 	 * @param owner the owner ID of the holder that has kept the caller out
 	 * @param heldFor for how long it has held the lock, or null if that is unknown
 	 */
 	@SuppressWarnings("FutureReturnValueIgnored")
-	public void waitedInVain(Waiting waiter, Duration ttl, String owner, @Nullable Duration heldFor) {
+	public void waitedInVain(Waiting waiter, String owner, @Nullable Duration heldFor) {
 		LockSpec spec = waiter.spec();
 		// A candidate for leader expects a long hold
 		if (spec.isReleaseAtStop()) {
@@ -92,9 +89,10 @@ public final class StuckHolders {
 			// Redlock and shared locks have none
 			Duration held = (heldFor != null) ? heldFor
 					: Duration.ofMillis(this.view.timeOfDayAt(now) - holder.since());
-			if (held.compareTo(Objects.requireNonNullElse(holder.expectedHold(), ttl)) > 0
-					&& isFirstReport(holder.owner())) {
-				warn(spec, this.lookup.describe(holder), held, MAY_BE_DEAD + limit(holder.maxHold(), held), () -> null);
+			Duration expected = holder.expectedHold();
+			Duration maxHold = holder.maxHold();
+			if (expected != null && maxHold != null && held.compareTo(expected) > 0 && isFirstReport(holder.owner())) {
+				warn(spec, this.lookup.describe(holder), held, MAY_BE_DEAD + limit(maxHold, held), () -> null);
 			}
 		}));
 	}
@@ -109,12 +107,9 @@ public final class StuckHolders {
 
 	/**
 	 * Say when the lock will end, or how to make it end.
-	 * @param maxHold zero if the holder has none, or null if that is not known
+	 * @param maxHold zero if the holder has none
 	 */
-	private static String limit(@Nullable Duration maxHold, Duration held) {
-		if (maxHold == null) {
-			return "";
-		}
+	private static String limit(Duration maxHold, Duration held) {
 		return maxHold.isZero()
 				? " Limit such holds with 'maxHold', set far above the slowest call: a call that exceeds it has its later commits rolled back."
 				: " Its lock will end within %d ms, when its 'maxHold' is over."

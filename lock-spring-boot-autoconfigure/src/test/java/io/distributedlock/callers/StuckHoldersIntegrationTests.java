@@ -2,7 +2,6 @@ package io.distributedlock.callers;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.stream.Stream;
@@ -20,10 +19,7 @@ import io.distributedlock.redis.RedisLockStore;
 import io.distributedlock.redis.redlock.NodeSettings;
 import io.distributedlock.redis.redlock.RedlockLockStore;
 import io.distributedlock.redis.redlock.RedlockSettings;
-import io.distributedlock.store.LeaseRequest;
 import io.distributedlock.store.LockStore;
-import io.distributedlock.store.Note;
-import io.distributedlock.store.NoteText;
 import io.distributedlock.testsupport.OwnLog;
 import io.distributedlock.testsupport.RedisServerProcess;
 import org.junit.jupiter.api.AfterEach;
@@ -132,11 +128,10 @@ class StuckHoldersIntegrationTests {
 			LockLease slow = this.here.acquire(lock("order").withKey(44));
 			hang(lock("catalog").withMode(LockMode.SHARED));
 			this.here.acquireAsync(lock("future")).join();
-			holdAsAnEarlierRelease("earlier");
 			outlastTheTtl();
 
 			await().untilAsserted(() -> {
-				for (String name : List.of("order", "catalog", "future", "earlier")) {
+				for (String name : List.of("order", "catalog", "future")) {
 					waitInVain(this.there, lock(name));
 					assertThat(warningsOf(name)).hasSize(1);
 				}
@@ -147,8 +142,6 @@ class StuckHoldersIntegrationTests {
 				.contains("Limit such holds with 'maxHold'", "by force", "thread dump of that instance", "jcmd",
 						"may also have died")
 				.doesNotContain("\tat ");
-			assertThat(warningsOf("earlier").get(0)).contains("shop@host/1 in Orders.pay() on thread 'worker'")
-				.doesNotContain("maxHold");
 
 			for (int i = 0; i < 3; i++) {
 				waitInVain(this.here, lock("order"));
@@ -272,22 +265,6 @@ class StuckHoldersIntegrationTests {
 		private boolean askSupplier() throws InterruptedException {
 			this.supplier.await();
 			return true;
-		}
-
-		/**
-		 * Hold a lock with a note that lacks the expected hold.
-		 */
-		private void holdAsAnEarlierRelease(String name) {
-			String key = lock(name).key();
-			String owner = "shop@host/1:random#1";
-			LockStore store = this.here.store();
-			store.acquire(new LeaseRequest(key, owner, LONG), false).toCompletableFuture().join();
-			String line = NoteText.line("holder", owner, "Orders.pay()", "worker", System.currentTimeMillis(), null,
-					null);
-			store.notes()
-				.write(Map.of(key, new Note("shop@host/1:random", 1, line)), LONG)
-				.toCompletableFuture()
-				.join();
 		}
 
 		private static void outlastTheTtl() {

@@ -99,7 +99,7 @@ class StuckHoldersTests {
 	private void holdElsewhere() {
 		this.world.store.locks.acquire(new LeaseRequest(SPEC.key(), SimulatedLocks.OTHER, Duration.ofDays(1)), false);
 		String line = NoteText.line("holder", SimulatedLocks.OTHER, "Orders.pay()", "worker",
-				this.world.currentTimeMillis(), null, null);
+				this.world.currentTimeMillis(), null, null, Duration.ofSeconds(30).toMillis(), 0);
 		this.world.store.notes()
 			.write(Map.of(SPEC.key(), new Note("other@host/1:random", 1, line)), Duration.ofDays(1));
 	}
