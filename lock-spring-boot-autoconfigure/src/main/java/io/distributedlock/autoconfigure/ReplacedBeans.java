@@ -66,7 +66,8 @@ final class ReplacedBeans {
 
 	private static String howToChoose(Adapter adapter) {
 		return ("To use theirs, add %s to 'spring.autoconfigure.exclude'. To keep the starter's "
-				+ "without this warning, declare it as a bean of your own: see docs/migration.md. %s")
+				+ "without this warning, declare it as a bean of your own: see "
+				+ "docs/reference/migration-tables.md#beside-another-starter. %s")
 			.formatted(adapter.autoConfiguration, Adapter.DO_NOT_SWITCH);
 	}
 
