@@ -5,7 +5,9 @@ package io.distributedlock;
  * application must not start.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public class InvalidLockStoreException extends LockStoreException {
 
 	private final String problem;

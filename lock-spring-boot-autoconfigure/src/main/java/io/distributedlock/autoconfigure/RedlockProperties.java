@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
+import io.distributedlock.InternalApi;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,7 +12,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @since 0.1.0
  * @see DistributedLockProperties#getRedlock()
+ * @hidden
  */
+@InternalApi
 public class RedlockProperties {
 
 	/**

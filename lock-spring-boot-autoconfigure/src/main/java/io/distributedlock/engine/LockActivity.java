@@ -3,6 +3,7 @@ package io.distributedlock.engine;
 import java.time.Duration;
 import java.util.List;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockStoreException;
 import org.jspecify.annotations.Nullable;
 
@@ -16,7 +17,9 @@ import org.jspecify.annotations.Nullable;
  * @param outage the first failure of the current outage of the store, or null if there is
  * none
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public record LockActivity(List<Hold> holds, int holding, List<Wait> waits, int waiting,
 		@Nullable LockStoreException outage) {
 

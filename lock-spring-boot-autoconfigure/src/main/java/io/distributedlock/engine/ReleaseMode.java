@@ -1,10 +1,14 @@
 package io.distributedlock.engine;
 
+import io.distributedlock.InternalApi;
+
 /**
  * Whether a release waits for the store.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public enum ReleaseMode {
 
 	/**

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.function.Supplier;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockDeadlockException;
 import io.distributedlock.LockEvent;
 import io.distributedlock.LockException;
@@ -24,7 +25,9 @@ import org.springframework.context.SmartLifecycle;
  * without a listener when the context starts are not even created.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public final class LockEventPublisher implements LockListener, SmartLifecycle, AopInfrastructureBean {
 
 	/**

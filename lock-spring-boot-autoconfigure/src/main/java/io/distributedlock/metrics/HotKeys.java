@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockException;
 import io.distributedlock.engine.LockAttempt;
 import io.distributedlock.engine.LockHold;
@@ -27,7 +28,9 @@ import org.springframework.aop.framework.AopInfrastructureBean;
  * nothing here.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public final class HotKeys implements LockListener, AopInfrastructureBean {
 
 	static final int CAPACITY = 256;

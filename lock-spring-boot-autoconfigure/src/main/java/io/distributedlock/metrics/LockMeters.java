@@ -3,6 +3,7 @@ package io.distributedlock.metrics;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.metrics.LockStatistics.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
@@ -17,7 +18,9 @@ import org.springframework.aop.framework.AopInfrastructureBean;
  * tag, and the number of names is bounded.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public final class LockMeters implements MeterBinder, AopInfrastructureBean {
 
 	private final LockStatistics statistics;

@@ -1,5 +1,6 @@
 package io.distributedlock.observation;
 
+import io.distributedlock.InternalApi;
 import io.micrometer.common.docs.KeyName;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationConvention;
@@ -10,7 +11,9 @@ import io.micrometer.observation.docs.ObservationDocumentation;
  * for which it is held.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public enum LockObservationDocumentation implements ObservationDocumentation {
 
 	/**

@@ -32,7 +32,9 @@ import org.springframework.util.function.SingletonSupplier;
  * current observation of the caller, one after the other.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public final class LockObservations implements LockListener, AopInfrastructureBean {
 
 	private static final LockAcquireObservationConvention DEFAULT_ACQUIRE = new DefaultLockAcquireObservationConvention();
@@ -73,9 +75,7 @@ public final class LockObservations implements LockListener, AopInfrastructureBe
 
 	/**
 	 * {@inheritDoc}
-	 * @hidden
 	 */
-	@InternalApi
 	@Override
 	public int bytesPerHold(LockSpec spec) {
 		// This observation is never started. It only shows whether a predicate turns the
@@ -180,9 +180,7 @@ public final class LockObservations implements LockListener, AopInfrastructureBe
 	 * Add the exception of a scheduled job to the observation of its hold.
 	 * @param lease the lease of the job, not yet released
 	 * @param failure the exception
-	 * @hidden
 	 */
-	@InternalApi
 	public void jobFailed(LockLease lease, Throwable failure) {
 		this.holds.forEach((hold, observed) -> {
 			if (hold.fencingToken() == lease.fencingToken() && hold.key().equals(lease.key())) {

@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import java.util.List;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.engine.LockListener;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
@@ -13,7 +14,9 @@ import io.distributedlock.store.LockStore;
  * hand.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public class RedisLockTemplate extends LockTemplate {
 
 	/**

@@ -1,5 +1,6 @@
 package io.distributedlock.test;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.engine.LockTemplate;
 
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -10,7 +11,9 @@ import org.springframework.context.annotation.Bean;
  * Auto-configuration of locks for tests, with {@link AutoConfigureTestLocks}.
  *
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 @AutoConfiguration(beforeName = "io.distributedlock.autoconfigure.DistributedLockAutoConfiguration")
 public final class TestLocksAutoConfiguration implements AopInfrastructureBean {
 

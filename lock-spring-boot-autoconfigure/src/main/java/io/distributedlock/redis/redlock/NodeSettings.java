@@ -3,6 +3,7 @@ package io.distributedlock.redis.redlock;
 import java.time.Duration;
 import java.util.Locale;
 
+import io.distributedlock.InternalApi;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SslOptions;
 import org.jspecify.annotations.Nullable;
@@ -19,7 +20,9 @@ import org.springframework.util.Assert;
  * @param connectTimeout how long to wait for a connection to this node, or null for the
  * time of the {@link RedlockSettings}
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public record NodeSettings(RedisURI uri, SslOptions sslOptions, @Nullable Duration nodeTimeout,
 		@Nullable Duration connectTimeout) {
 

@@ -2,6 +2,7 @@ package io.distributedlock.redis.redlock;
 
 import java.time.Duration;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.LockSpec;
 import io.distributedlock.redis.internal.RedisKeys;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +25,9 @@ import org.springframework.util.Assert;
  * @param maxClockSkew by how much the clock of a node may differ from that of this
  * instance before there is a warning
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public record RedlockSettings(String keyPrefix, @Nullable Duration nodeTimeout, Duration connectTimeout,
 		Duration maxTtl, boolean nodesPersistEveryWrite, Duration fenceTtl, Duration maxClockSkew) {
 
