@@ -8,9 +8,11 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.testsupport.Patience;
 import io.distributedlock.transaction.Till.Access;
 import io.distributedlock.transaction.Till.Fault;
@@ -32,6 +34,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 /**
  * Tests commits that fail with a checked exception, whose end Spring does not report.
@@ -130,10 +133,58 @@ class UnreportedEndTests {
 		assertThat(isHeld()).isFalse();
 	}
 
+	@ParameterizedTest
+	@EnumSource(names = { "JDBC", "HIBERNATE" })
+	void lockIsReleasedIfTheManagerIsNotABean(Access access) {
+		startWithoutManagerBean(access);
+		failToCommit(this::deposit);
+		awaitRelease();
+		assertThat(this.till.balance()).isEqualTo((access == Access.JDBC) ? 1 : 0);
+	}
+
+	@Test
+	@Tag("full")
+	void lockOutlastsEachCommitOfAManagerThatIsNotABean() {
+		startWithoutManagerBean(Access.JDBC);
+		failToCommit(() -> {
+			deposit();
+			observe("setAutoCommit");
+		});
+		inNewTransaction(() -> {
+			deposit();
+			observe("commit");
+		});
+		assertThat(this.heldAtCommit).containsExactly(true, true);
+		assertThat(isHeld()).isFalse();
+		assertThat(this.till.balance()).isEqualTo(2);
+	}
+
+	@Test
+	void checkedExceptionDoesNotCommitTheWorkOfALostLock() {
+		start(Access.JDBC);
+		Throwable failure = catchThrowable(() -> inNewTransaction(() -> {
+			deposit();
+			this.context.getBean(LockTemplate.class).forceRelease(LOCK.key()).toCompletableFuture().join();
+			Patience.await().pollInSameThread().until(() -> catchThrowable(this.locks::ensureNoneLost) != null);
+			TransactionSynchronizationManager.registerSynchronization(new CheckedFailure());
+		}));
+		assertThat(this.till.balance()).isZero();
+		assertThat(failure).isInstanceOf(LockLostException.class).hasMessageContaining("rolled back");
+	}
+
 	private void start(Access access) {
 		this.till = new Till(access);
-		TestPropertyValues.of("distributed-lock.store=memory").applyTo(this.context);
 		this.context.registerBean(AbstractPlatformTransactionManager.class, this.till::manager);
+		startLocks();
+	}
+
+	private void startWithoutManagerBean(Access access) {
+		this.till = new Till(access);
+		startLocks();
+	}
+
+	private void startLocks() {
+		TestPropertyValues.of("distributed-lock.store=memory").applyTo(this.context);
 		this.context.register(Sales.class, DistributedLockAutoConfiguration.class);
 		this.context.refresh();
 		this.locks = this.context.getBean(LockOperations.class);
