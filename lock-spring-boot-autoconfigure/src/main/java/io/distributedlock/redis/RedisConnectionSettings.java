@@ -2,6 +2,7 @@ package io.distributedlock.redis;
 
 import java.util.Optional;
 
+import io.distributedlock.InternalApi;
 import io.distributedlock.InvalidLockStoreException;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.codec.RedisCodec;
@@ -18,7 +19,9 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * is made
  * @param client timeouts, TLS and the other settings of the client
  * @since 0.1.0
+ * @hidden
  */
+@InternalApi
 public record RedisConnectionSettings(RedisConfiguration redis, LettuceClientConfiguration client) {
 
 	/**
