@@ -77,6 +77,43 @@ class VersionedEntitiesTests extends AbstractJpaTests {
 	}
 
 	@Test
+	void innerLockCanWriteOnlyAfterTheLockBeforeTheTransactionHasReadAgain() {
+		Runnable inner = () -> locked("inner", () -> find().balance--);
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> inRequestAfterOtherWriter((account) -> inLock(() -> inTransaction(inner))))
+			.withMessageContaining("Take all locks before the transaction");
+		assertThat(column("select balance from Account")).containsExactly("50");
+		inRequestAfterOtherWriter((account) -> inLock(() -> inTransaction(() -> {
+			find();
+			inner.run();
+		})));
+		assertThat(column("select balance from Account")).containsExactly("49");
+		inRequestAfterOtherWriter((account) -> inLock(() -> locked("inner", () -> {
+			inTransaction(() -> find().balance -= 2);
+			return null;
+		})));
+		assertThat(column("select balance from Account")).containsExactly("48");
+	}
+
+	@Test
+	void ownBulkUpdateOfTheVersionNeedsARefresh() {
+		Consumer<Runnable> afterBulkUpdate = (write) -> inTransaction(() -> {
+			find();
+			this.entities.createQuery("update Account set balance = 50, version = version + 1").executeUpdate();
+			inLock(write);
+		});
+		assertThatExceptionOfType(OptimisticLockingFailureException.class)
+			.isThrownBy(() -> afterBulkUpdate.accept(() -> find().balance--))
+			.withMessageContaining("this request's own SQL");
+		assertThat(column("select balance from Account")).containsExactly("100");
+		afterBulkUpdate.accept(() -> {
+			this.entities.refresh(find());
+			find().balance--;
+		});
+		assertThat(column("select balance from Account")).containsExactly("49");
+	}
+
+	@Test
 	void optimisticLockingWithoutAColumnCountsAsAVersion() {
 		Runnable find = () -> assertThat(this.entities.find(Ticket.class, 1L).approved).isTrue();
 		for (Runnable lock : List.<Runnable>of(() -> this.locks.acquire(LockSpec.of("ticket", 1)).release(),
