@@ -67,8 +67,8 @@ public sealed interface LockEvent {
 	 * @param fencingToken the fencing token
 	 * @param held how long it was held
 	 * @param outcome {@link ReleaseOutcome#RELEASED}, {@link ReleaseOutcome#KEPT} if the
-	 * store keeps it for its shortest time, or {@link ReleaseOutcome#UNCONFIRMED} if the
-	 * store has not confirmed it yet
+	 * store keeps it for a while, or {@link ReleaseOutcome#UNCONFIRMED} if the store has
+	 * not confirmed it yet
 	 */
 	record Released(String key, String name, long fencingToken, Duration held,
 			ReleaseOutcome outcome) implements LockEvent {

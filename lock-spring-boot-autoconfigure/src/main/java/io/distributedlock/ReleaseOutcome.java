@@ -21,7 +21,8 @@ public enum ReleaseOutcome {
 
 	/**
 	 * The store keeps the lock without a holder, until its {@link LockSpec#minHold()
-	 * minHold} and that of {@link LockLease#keepFor} are over.
+	 * minHold} and that of {@link LockLease#keepFor} are over. It also does so for a
+	 * moment after a commit has lost its connection.
 	 */
 	KEPT,
 
