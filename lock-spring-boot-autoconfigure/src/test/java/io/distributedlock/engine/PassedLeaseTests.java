@@ -77,6 +77,13 @@ class PassedLeaseTests {
 	}
 
 	@Test
+	void renewalOfTheFirstHolderCountsForTheNext() {
+		LockLease lease = passOnDuringARenewal();
+		this.store.replyToAll();
+		assertThat(lease.remainingValidity().toSeconds()).isEqualTo(29);
+	}
+
+	@Test
 	void lossThatARenewalOfTheFirstHolderFindsEndsTheLease() {
 		LockLease lease = passOnDuringARenewal();
 		this.world.giveToAnother("k");
