@@ -132,16 +132,20 @@ public final class FaultProxy implements RedisEndpoint, AutoCloseable {
 		freeze();
 		this.vanished = true;
 		try {
+			// The acceptor ends with its next connection, which must not leave a gap
+			addToBacklog();
+			this.acceptor.join(JOIN_MILLIS);
 			// The kernel ignores attempts to connect while the backlog is full
 			while (this.backlog.size() < MAX_CONNECTIONS) {
-				Socket socket = new Socket();
-				this.backlog.add(socket);
-				socket.connect(new InetSocketAddress(LOOPBACK, this.port), UNANSWERED_MILLIS);
+				addToBacklog();
 			}
 			throw new IllegalStateException("The operating system does not limit the backlog");
 		}
 		catch (IOException ex) {
 			// The backlog is full
+		}
+		catch (InterruptedException ex) {
+			Thread.currentThread().interrupt();
 		}
 	}
 
@@ -299,6 +303,12 @@ public final class FaultProxy implements RedisEndpoint, AutoCloseable {
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
 		}
+	}
+
+	private void addToBacklog() throws IOException {
+		Socket socket = new Socket();
+		this.backlog.add(socket);
+		socket.connect(new InetSocketAddress(LOOPBACK, this.port), UNANSWERED_MILLIS);
 	}
 
 	private ServerSocket listen() {
