@@ -1,0 +1,40 @@
+package io.distributedlock.application.listener;
+
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Adds the tests for drivers that tell whether the listener has used its connection.
+ */
+@ExtendWith(OutputCaptureExtension.class)
+abstract class AbstractListenerWritesOnServerTests extends ListenerWritesIntegrationTests {
+
+	@Test
+	void codeThatMayNotWriteLeavesTheListenersWorkAlone() {
+		afterCommit(() -> {
+			credit();
+			this.wallets.bare(this::stored);
+			this.wallets.reading();
+			assertThat(stored()).isZero();
+		});
+		assertThat(stored()).isOne();
+	}
+
+	@Test
+	void commitOfTheListenersOwnWorkCausesTheWarning(CapturedOutput output) {
+		afterCommit(() -> this.wallets.watched(this::credit));
+		assertThat(output).doesNotContain("Wallets.watched has joined");
+		afterCommit(() -> {
+			credit();
+			this.wallets.watched(this::credit);
+			assertThat(stored()).isEqualTo(3);
+		});
+		assertThat(output).contains("Wallets.watched has joined a transaction that has already completed");
+	}
+
+}
