@@ -1,6 +1,7 @@
 package io.distributedlock.interceptor;
 
 import java.io.InputStream;
+import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +15,9 @@ import java.util.stream.Stream;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
+import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.test.TestLocks;
+import io.distributedlock.test.TestLocksAutoConfiguration;
 import kotlin.sequences.Sequence;
 import org.apache.ibatis.cursor.Cursor;
 import org.junit.jupiter.api.Test;
@@ -23,6 +27,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.http.ResponseEntity;
@@ -81,7 +87,43 @@ class LateResultsTests {
 			.anyMatch((line) -> line.contains(".view() has returned a "));
 	}
 
+	@ParameterizedTest
+	@MethodSource
+	void publisherOfAGenericHelperIsReported(Object publisher, CapturedOutput output) {
+		assertThat(this.locks.proxy(new Accepted()).withLock(() -> publisher)).isSameAs(publisher);
+		assertThat(output).containsOnlyOnce(".withLock(Supplier) has returned a " + publisher.getClass().getName())
+			.contains("declare that return type");
+	}
+
+	static Stream<Object> publisherOfAGenericHelperIsReported() {
+		return Stream.of(Mono.fromSupplier(() -> "saved"), Flux.range(1, 2));
+	}
+
+	@Test
+	void helperThatDeclaresItsPublisherLocksTheSubscription(CapturedOutput output) {
+		new ApplicationContextRunner()
+			.withConfiguration(
+					AutoConfigurations.of(TestLocksAutoConfiguration.class, DistributedLockAutoConfiguration.class))
+			.withBean(Accepted.class)
+			.run((context) -> {
+				Mono<Boolean> held = Mono.fromSupplier(() -> context.getBean(TestLocks.class).isHeld("job"));
+				assertThat(context.getBean(Accepted.class).withLockedMono(() -> held).block(Duration.ofSeconds(30)))
+					.isTrue();
+			});
+		assertThat(output).doesNotContain("does its work");
+	}
+
 	static class Accepted {
+
+		@DistributedLock(name = "job")
+		<T> T withLock(Supplier<T> action) {
+			return action.get();
+		}
+
+		@DistributedLock(name = "job")
+		<T> Mono<T> withLockedMono(Supplier<Mono<T>> action) {
+			return action.get();
+		}
 
 		@DistributedLock(name = "job")
 		List<String> list() {
