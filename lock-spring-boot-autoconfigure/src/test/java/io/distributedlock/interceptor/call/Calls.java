@@ -1,6 +1,7 @@
 package io.distributedlock.interceptor.call;
 
 import java.util.List;
+import java.util.Objects;
 
 import io.distributedlock.LockSpec;
 import org.aopalliance.intercept.MethodInvocation;
@@ -16,7 +17,7 @@ public final class Calls {
 	}
 
 	public static List<LockSpec> specsOf(LockedMethod method) {
-		return method.computeKeys(mock(MethodInvocation.class)).specs();
+		return Objects.requireNonNull(method.computeKeys(mock(MethodInvocation.class))).specs();
 	}
 
 }

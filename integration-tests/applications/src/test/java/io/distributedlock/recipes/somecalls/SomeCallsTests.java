@@ -25,7 +25,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
- * Tests the manual's way to lock only some calls.
+ * Tests the manual's ways to lock only some calls.
  */
 @SpringJUnitConfig
 @AutoConfigureTestLocks
@@ -37,6 +37,9 @@ class SomeCallsTests {
 
 	@Autowired
 	private Orders orders;
+
+	@Autowired
+	private Carts carts;
 
 	@Autowired
 	private TestLocks locks;
@@ -66,6 +69,15 @@ class SomeCallsTests {
 	void nullKeyPointsToThePassage() {
 		assertThatExceptionOfType(InvalidLockKeyException.class).isThrownBy(() -> this.orders.placeWithCoupon(1, null))
 			.withMessageContaining("docs/annotation.md#locking-only-some-calls");
+	}
+
+	@Test
+	void optionalKeyIsLockedOnlyIfItIsThere() {
+		this.locks.holdElsewhere("coupon::7");
+		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> this.carts.place(List.of(1L), 7L));
+		this.carts.place(List.of(1L), null);
+		this.carts.place(List.of(2L), 8L);
+		assertThat(this.carts.placed()).containsExactly("[1] with coupon null", "[2] with coupon 8");
 	}
 
 	record Checkout(Orders orders) {
@@ -101,9 +113,25 @@ class SomeCallsTests {
 
 	}
 
+	static class Carts {
+
+		private final List<String> placed = new ArrayList<>();
+
+		@DistributedLock(name = "product", key = "#productIds")
+		@DistributedLock(name = "coupon", key = "#couponId ?: {}")
+		void place(List<Long> productIds, @Nullable Long couponId) {
+			this.placed.add(productIds + " with coupon " + couponId);
+		}
+
+		List<String> placed() {
+			return this.placed;
+		}
+
+	}
+
 	@Configuration(proxyBeanMethods = false)
 	@ImportAutoConfiguration(DistributedLockAutoConfiguration.class)
-	@Import({ Checkout.class, Orders.class })
+	@Import({ Checkout.class, Orders.class, Carts.class })
 	static class Shop {
 
 	}
