@@ -3,7 +3,8 @@
  * names its latest holder.
  * <ol>
  * <li>A new holder <i>announces</i> itself: it writes a random number into the row, in a
- * statement that commits at once, before the locked code reads anything.
+ * statement that commits at once, before the locked code reads anything. The keys of one
+ * call share that statement.
  * <li>Right before each commit, its transaction <i>checks</i> that the row still has this
  * number, and locks the row until the commit.
  * </ol>

@@ -18,6 +18,14 @@ public final class MariaDbServer implements DatabaseServer {
 	 * Start a server, or skip the test if MariaDB is not installed.
 	 */
 	public MariaDbServer(Path directory) throws Exception {
+		this(directory, false);
+	}
+
+	/**
+	 * Start a server in the same way.
+	 * @param durable whether each commit is flushed to disk
+	 */
+	public MariaDbServer(Path directory, boolean durable) throws Exception {
 		Path program = Programs.find("mariadbd").findFirst().orElse(null);
 		Path installer = Programs.find("mariadb-install-db").findFirst().orElse(null);
 		Assumptions.assumeTrue(program != null && installer != null, "MariaDB is not installed");
@@ -32,7 +40,7 @@ public final class MariaDbServer implements DatabaseServer {
 		this.port = DatabaseServer.freePort();
 		this.server = Programs.serve(this.port, directory.resolve("server.log"), program.toString(), "--no-defaults",
 				installation, data, user, temporary, "--bind-address=127.0.0.1", "--port=" + this.port,
-				"--innodb-flush-log-at-trx-commit=0", "--socket=" + directory.resolve("socket"));
+				"--innodb-flush-log-at-trx-commit=" + (durable ? 1 : 0), "--socket=" + directory.resolve("socket"));
 	}
 
 	@Override

@@ -18,6 +18,14 @@ public final class MySqlServer implements DatabaseServer {
 	 * Start a server, or skip the test if MySQL is not installed.
 	 */
 	public MySqlServer(Path directory) throws Exception {
+		this(directory, false);
+	}
+
+	/**
+	 * Start a server in the same way.
+	 * @param durable whether each commit is flushed to disk
+	 */
+	public MySqlServer(Path directory, boolean durable) throws Exception {
 		// MariaDB installs a link of the same name
 		Path program = Programs.find("mysqld")
 			.filter((each) -> !Files.exists(each.resolveSibling("mariadbd")))
@@ -34,8 +42,8 @@ public final class MySqlServer implements DatabaseServer {
 		this.port = DatabaseServer.freePort();
 		this.server = Programs.serve(this.port, directory.resolve("server.log"), program.toString(), "--no-defaults",
 				data, user, temporary, "--bind-address=127.0.0.1", "--port=" + this.port,
-				"--innodb-flush-log-at-trx-commit=0", "--skip-log-bin", "--loose-mysqlx=0", "--performance-schema=0",
-				"--socket=" + directory.resolve("socket"));
+				"--innodb-flush-log-at-trx-commit=" + (durable ? 1 : 0), "--skip-log-bin", "--loose-mysqlx=0",
+				"--performance-schema=0", "--socket=" + directory.resolve("socket"));
 	}
 
 	@Override

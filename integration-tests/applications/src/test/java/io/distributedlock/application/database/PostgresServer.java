@@ -31,6 +31,14 @@ public final class PostgresServer implements DatabaseServer {
 	 * Start a server. If PostgreSQL is not installed, the test is skipped, except in CI.
 	 */
 	public PostgresServer(Path directory) throws Exception {
+		this(directory, false);
+	}
+
+	/**
+	 * Start a server in the same way.
+	 * @param durable whether each commit is flushed to disk
+	 */
+	public PostgresServer(Path directory, boolean durable) throws Exception {
 		this.programs = findPrograms();
 		Assumptions.assumeTrue(this.programs != null || Boolean.parseBoolean(System.getenv("CI")),
 				"PostgreSQL is not installed");
@@ -42,7 +50,7 @@ public final class PostgresServer implements DatabaseServer {
 		}
 		run("initdb", "--username=shop", "--auth=trust", "--no-sync", "--no-locale", "--encoding=UTF8");
 		this.port = DatabaseServer.freePort();
-		run("pg_ctl", "start", "--wait", "-o", "-h 127.0.0.1 -p %d -k '' -F".formatted(this.port));
+		run("pg_ctl", "start", "--wait", "-o", "-h 127.0.0.1 -p %d -k '' -c fsync=%s".formatted(this.port, durable));
 	}
 
 	@Override

@@ -16,11 +16,13 @@ import java.util.stream.Stream;
 
 import io.distributedlock.InvalidLockTokenException;
 import io.distributedlock.LockLease;
+import io.distributedlock.LockLeases;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.LockToken;
 import io.distributedlock.application.database.DatabaseServer;
+import io.distributedlock.application.database.SqlFilter;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.LockStore;
 import org.hibernate.resource.jdbc.spi.PhysicalConnectionHandlingMode;
@@ -271,8 +273,12 @@ class FenceIntegrationTests {
 		assertThat(unusedRows()).isEmpty();
 	}
 
-	private void refuse(String pattern, String refusal) {
-		this.jdbc.parser = (connection, text) -> switch (text.matches(pattern) ? refusal : "never") {
+	void refuse(String pattern, String refusal) {
+		this.jdbc.parser = refusing(pattern, refusal);
+	}
+
+	private static SqlFilter refusing(String pattern, String refusal) {
+		return (connection, text) -> switch (text.matches(pattern) ? refusal : "never") {
 			case "checked" -> throw new SQLException("unparsable");
 			case "unchecked" -> throw new IllegalArgumentException("unparsable");
 			case "fatal" -> {
@@ -286,12 +292,12 @@ class FenceIntegrationTests {
 		};
 	}
 
-	private void insertUnusedRows(int count) {
+	void insertUnusedRows(int count) {
 		this.sql.batchUpdate("insert into distributed_lock_fence values (?, 0, 0, 1)",
 				IntStream.range(0, count).mapToObj((i) -> new Object[] { "old" + i }).toList());
 	}
 
-	private List<String> unusedRows() {
+	List<String> unusedRows() {
 		return this.sql.queryForList("select lock_id from distributed_lock_fence where used_at = 1", String.class);
 	}
 
@@ -479,6 +485,44 @@ class FenceIntegrationTests {
 		}
 	}
 
+	@ParameterizedTest
+	@ValueSource(ints = { 0, 1, 2 })
+	void successorOnOneKeyOfACallRefusesItsCommit(int lost) {
+		List<LockSpec> cart = cart(3);
+		assertThatExceptionOfType(LockLostException.class)
+			.isThrownBy(() -> buy(this.jpa, cart, () -> pass(this.jdbc, cart.get(lost))))
+			.satisfies((ex) -> assertThat(ex.getKey()).isEqualTo(cart.get(lost).key()));
+		assertThat(balance()).isZero();
+	}
+
+	@Test
+	void cleanupThatClosesTheConnectionFailsNoCallWithSeveralKeys() {
+		try (Instance fresh = new Instance(this.url, false, 1)) {
+			fresh.parser = refusing(".*delete.*", "fatal");
+			buy(fresh, cart(130), Thread::yield);
+		}
+		assertThat(balance()).isOne();
+	}
+
+	/**
+	 * Return the locks of products, in the order of their keys.
+	 */
+	static List<LockSpec> cart(int size) {
+		return IntStream.range(0, size).mapToObj((i) -> LockSpec.of("product", 1000 + i).withFenced(true)).toList();
+	}
+
+	/**
+	 * Add a cent to the balance under several locks.
+	 */
+	static void buy(Instance instance, List<LockSpec> cart, Runnable afterWrite) {
+		try (LockLeases leases = instance.locks().acquireAll(cart)) {
+			instance.transaction().executeWithoutResult((status) -> {
+				instance.balances.write(1, instance.balances.read(1) + 1);
+				afterWrite.run();
+			});
+		}
+	}
+
 	private static LockToken edit(Instance instance) {
 		return instance.locks()
 			.execute(WALLET.withFenced(false).withWaitTime(Duration.ZERO),
@@ -499,11 +543,11 @@ class FenceIntegrationTests {
 		run(() -> instance.locks().acquire(lock).release()).join();
 	}
 
-	private CompletableFuture<Void> run(Runnable work) {
+	CompletableFuture<Void> run(Runnable work) {
 		return CompletableFuture.runAsync(work, this.threads);
 	}
 
-	private long balance() {
+	long balance() {
 		return this.sql.queryForObject("select cents from Wallet", Long.class);
 	}
 

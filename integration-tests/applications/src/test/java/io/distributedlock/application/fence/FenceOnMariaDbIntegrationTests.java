@@ -20,7 +20,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  */
 @Tag("full")
 @Tag("boot-neutral")
-class FenceOnMariaDbIntegrationTests extends FenceIntegrationTests {
+class FenceOnMariaDbIntegrationTests extends AbstractFenceOnServerTests {
 
 	@Override
 	DatabaseServer startDatabase(Path directory) throws Exception {

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
  */
 @Tag("full")
 @Tag("boot-neutral")
-class FenceOnMySqlIntegrationTests extends FenceIntegrationTests {
+class FenceOnMySqlIntegrationTests extends AbstractFenceOnServerTests {
 
 	@Override
 	DatabaseServer startDatabase(Path directory) throws Exception {
@@ -21,6 +21,11 @@ class FenceOnMySqlIntegrationTests extends FenceIntegrationTests {
 	@Override
 	String settings() {
 		return "show session variables like '%timeout'";
+	}
+
+	@Override
+	String waitingStatements() {
+		return "select count from information_schema.innodb_metrics where name = 'lock_row_lock_current_waits'";
 	}
 
 	@Override

@@ -20,7 +20,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
  * The contract of the fence on PostgreSQL.
  */
 @Tag("full")
-class FenceOnPostgresIntegrationTests extends FenceIntegrationTests {
+class FenceOnPostgresIntegrationTests extends AbstractFenceOnServerTests {
 
 	@Override
 	DatabaseServer startDatabase(Path directory) throws Exception {
@@ -30,6 +30,11 @@ class FenceOnPostgresIntegrationTests extends FenceIntegrationTests {
 	@Override
 	String settings() {
 		return "select name, setting from pg_settings where source = 'session' order by 1";
+	}
+
+	@Override
+	String waitingStatements() {
+		return "select count(*) from pg_locks where not granted";
 	}
 
 	@ParameterizedTest
@@ -89,6 +94,7 @@ class FenceOnPostgresIntegrationTests extends FenceIntegrationTests {
 		try {
 			this.jdbc.afterCheck = () -> assertThat(limit()).isEqualTo(afterCheck);
 			this.jdbc.wallets().deposit(1, 1);
+			buy(this.jdbc, cart(2), Thread::yield);
 			assertThat(limit()).isEqualTo(ofSession);
 		}
 		finally {

@@ -7,9 +7,11 @@ import java.util.function.LongConsumer;
 
 import com.zaxxer.hikari.HikariDataSource;
 import io.distributedlock.LockOperations;
+import io.distributedlock.LockSpec;
 import io.distributedlock.application.database.SqlFilter;
 import io.distributedlock.application.fence.Wallets.Balances;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
 import io.distributedlock.store.LockStore;
 import jakarta.persistence.EntityManager;
@@ -161,6 +163,10 @@ final class Instance implements AutoCloseable {
 
 	LockOperations locks() {
 		return this.context.getBean(LockOperations.class);
+	}
+
+	void forceRelease(LockSpec lock) {
+		this.context.getBean(LockTemplate.class).forceRelease(lock.key()).toCompletableFuture().join();
 	}
 
 	TransactionTemplate transaction() {
