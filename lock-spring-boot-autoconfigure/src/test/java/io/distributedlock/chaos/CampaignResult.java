@@ -17,11 +17,13 @@ import java.util.stream.Collectors;
  * @param heapGrowth the growth of the heap in bytes, for each client that lived from the
  * beginning to the end
  * @param leftovers locks, waiters and keys that were left in clients and servers
+ * @param lostUpdates the updates that were lost in spite of the fence
  * @param windows when the servers may have forgotten locks
  * @param doubts when any server, even one node of a quorum, may have lost data
  */
 record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, History history, Commands commands,
-		Map<String, Long> heapGrowth, List<String> leftovers, List<Interval> windows, List<Interval> doubts) {
+		Map<String, Long> heapGrowth, List<String> leftovers, List<String> lostUpdates, List<Interval> windows,
+		List<Interval> doubts) {
 
 	/**
 	 * How much longer than its bound a call may take on a machine on which servers,
@@ -51,6 +53,7 @@ record CampaignResult(CampaignSettings settings, Map<String, Integer> faults, Hi
 		violations.addAll(new OnceChecker(this.doubts, OnceWorkload.PERIOD.minus(ROUNDING)).check(this.history));
 		violations
 			.addAll(new LockTokenChecker(this.doubts, LockTokenWorkload.LIFETIME.minus(ROUNDING)).check(this.history));
+		violations.addAll(this.lostUpdates);
 		this.leftovers.forEach((leftover) -> violations.add("Left: " + leftover));
 		this.heapGrowth.forEach((client, growth) -> {
 			if (growth > MAX_HEAP_GROWTH) {

@@ -5,10 +5,13 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
+import io.distributedlock.LockLeases;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
@@ -26,7 +29,8 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /**
  * An instance that increments counters by reading and then writing them. A counter whose
- * name begins with {@code fenced} has a fenced lock.
+ * name begins with {@code fenced} has a fenced lock. One with {@code cart} in its name
+ * has three locks.
  */
 public final class CountingApplication implements AutoCloseable {
 
@@ -52,13 +56,25 @@ public final class CountingApplication implements AutoCloseable {
 
 	void increment(String counter, Duration ttl, Runnable afterRead) {
 		LockSpec lock = LockSpec.of("counter", counter).withTtl(ttl).withFenced(counter.startsWith("fenced"));
-		this.context.getBean(LockOperations.class)
-			.execute(lock, (lease) -> new TransactionTemplate(this.manager).execute((status) -> {
-				int amount = this.database.queryForObject("select amount from counter where id = ?", Integer.class,
-						counter);
-				afterRead.run();
-				return this.database.update("update counter set amount = ? where id = ?", amount + 1, counter);
-			}));
+		LockOperations locks = this.context.getBean(LockOperations.class);
+		if (!counter.contains("cart")) {
+			locks.execute(lock, (lease) -> readAndWrite(counter, afterRead));
+			return;
+		}
+		// The counter's key is in the middle, and no other call has the others
+		String own = counter + UUID.randomUUID();
+		try (LockLeases leases = locks.acquireAll(List.of(lock.withKey("a" + own), lock, lock.withKey("z" + own)))) {
+			readAndWrite(counter, afterRead);
+		}
+	}
+
+	private Integer readAndWrite(String counter, Runnable afterRead) {
+		return new TransactionTemplate(this.manager).execute((status) -> {
+			int amount = this.database.queryForObject("select amount from counter where id = ?", Integer.class,
+					counter);
+			afterRead.run();
+			return this.database.update("update counter set amount = ? where id = ?", amount + 1, counter);
+		});
 	}
 
 	@Override

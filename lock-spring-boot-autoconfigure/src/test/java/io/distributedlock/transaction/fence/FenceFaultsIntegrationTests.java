@@ -17,6 +17,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.entry;
 import static org.awaitility.Awaitility.await;
 
 /**
@@ -58,21 +59,23 @@ class FenceFaultsIntegrationTests {
 			}
 		}
 		// The commit guard notices a pause that ends before the commit begins
-		assertThat(this.lostUpdates)
-			.isEqualTo(Map.of("fenced-flush", 0, "plain-flush", 1, "fenced-pause-in-commit", 0, "plain-pause-in-commit",
-					1, "fenced-pause", 0, "plain-pause", 0, "fenced-failover", 0, "plain-failover", 1));
+		assertThat(this.lostUpdates).containsOnly(entry("fenced-flush", 0), entry("fenced-cart-flush", 0),
+				entry("plain-flush", 1), entry("fenced-pause-in-commit", 0), entry("fenced-cart-pause-in-commit", 0),
+				entry("plain-pause-in-commit", 1), entry("fenced-pause", 0), entry("plain-pause", 0),
+				entry("fenced-failover", 0), entry("fenced-cart-failover", 0), entry("plain-failover", 1));
 	}
 
 	private void runFaults(ReplicatedRedis redis, String url) {
-		begin(LONG_TTL, "fenced-flush", "plain-flush");
+		begin(LONG_TTL, "fenced-flush", "fenced-cart-flush", "plain-flush");
 		// An instance checks its locks once when it has subscribed. Let that pass first.
 		await().atMost(PATIENCE).until(() -> !List.of().equals(redis.master().cli("PUBSUB", "CHANNELS")));
 		begin(LONG_TTL, "plain");
 		assertThat(finish("plain")).isTrue();
 		try (CountingApplication successor = new CountingApplication(url, redis.master().port())) {
 			redis.master().flushAll();
-			overtake(successor, "fenced-flush", "plain-flush");
-			String[] paused = { "fenced-pause-in-commit", "plain-pause-in-commit", "fenced-pause", "plain-pause" };
+			overtake(successor, "fenced-flush", "fenced-cart-flush", "plain-flush");
+			String[] paused = { "fenced-pause-in-commit", "fenced-cart-pause-in-commit", "plain-pause-in-commit",
+					"fenced-pause", "plain-pause" };
 			begin(Duration.ofSeconds(4), paused);
 			this.former.pause();
 			await().atMost(PATIENCE)
@@ -81,10 +84,10 @@ class FenceFaultsIntegrationTests {
 		}
 		// The replica takes over without the locks that follow
 		redis.replica().cli("REPLICAOF", "NO", "ONE");
-		begin(LONG_TTL, "fenced-failover", "plain-failover");
+		begin(LONG_TTL, "fenced-failover", "fenced-cart-failover", "plain-failover");
 		redis.master().kill();
 		try (CountingApplication successor = new CountingApplication(url, redis.replica().port())) {
-			overtake(successor, "fenced-failover", "plain-failover");
+			overtake(successor, "fenced-failover", "fenced-cart-failover", "plain-failover");
 		}
 	}
 
@@ -103,7 +106,7 @@ class FenceFaultsIntegrationTests {
 			}
 			catch (LockNotAcquiredException ex) {
 				// H2 cannot end the session of a holder that has passed its check
-				assertThat(counter).isEqualTo("fenced-pause-in-commit");
+				assertThat(counter).isIn("fenced-pause-in-commit", "fenced-cart-pause-in-commit");
 				finish(counter);
 				successor.increment(counter, LONG_TTL, () -> finish(counter));
 			}
