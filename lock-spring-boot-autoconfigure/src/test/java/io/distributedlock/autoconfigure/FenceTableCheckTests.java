@@ -12,6 +12,7 @@ import javax.sql.DataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import io.distributedlock.DistributedLock;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -68,6 +69,17 @@ class FenceTableCheckTests {
 
 	private Consumer<GenericApplicationContext> beans = (context) -> {
 	};
+
+	/**
+	 * On a busy machine, loading the classes of H2 could use up the time of the check.
+	 */
+	@BeforeAll
+	static void loadDatabase() {
+		try (HikariDataSource first = new HikariDataSource()) {
+			first.setJdbcUrl("jdbc:h2:mem:" + UUID.randomUUID());
+			migrate(first);
+		}
+	}
 
 	@AfterEach
 	void closePools() {
