@@ -29,6 +29,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class RedisServers implements KeyScan.Nodes {
 
+	/**
+	 * The id of a server that is no node of a Cluster.
+	 */
+	static final String SINGLE = "";
+
 	private final StatefulConnection<byte[], byte[]> connection;
 
 	private final RedisClusterAsyncCommands<byte[], byte[]> commands;
@@ -79,7 +84,7 @@ final class RedisServers implements KeyScan.Nodes {
 			RedisClusterNode master = cluster.getPartitions().getMasterBySlot(SlotHash.getSlot(key));
 			return (master != null) ? master.getNodeId() : null;
 		}
-		return "";
+		return SINGLE;
 	}
 
 	/**
@@ -94,7 +99,7 @@ final class RedisServers implements KeyScan.Nodes {
 				.sorted()
 				.toList();
 		}
-		return List.of("");
+		return List.of(SINGLE);
 	}
 
 	@Override

@@ -57,12 +57,18 @@ final class SlowReplicas {
 	 * previous update.
 	 */
 	void update(long primaryOffset, Collection<Long> replicaOffsets, long now) {
-		long caughtUp = replicaOffsets.stream().filter((offset) -> offset >= this.previousOffset).count();
+		updateByCount(replicaOffsets.stream().filter((offset) -> offset >= this.previousOffset).count(), now);
+		this.previousOffset = primaryOffset;
+	}
+
+	/**
+	 * Take note of how many replicas have caught up.
+	 */
+	void updateByCount(long caughtUp, long now) {
 		if (caughtUp > this.limit && (this.outUntil == null || now - this.outUntil >= 0)) {
 			this.limit = caughtUp;
 			this.returnedAt = now;
 		}
-		this.previousOffset = primaryOffset;
 	}
 
 	/**

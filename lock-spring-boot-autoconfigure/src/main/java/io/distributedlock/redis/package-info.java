@@ -30,11 +30,12 @@
  * needed. Outside a Cluster, {@code HintCheck} verifies that it listens on the server
  * that has the locks.
  * <p>
- * Lettuce restores a connection that breaks, or that {@code SilenceHandler} closes for
- * lack of a reply. The {@code LockConnection} replaces one that leads to the wrong
- * server: after {@code READONLY}, a change of the primary, or {@code RedirectionLoops}.
- * The callbacks in {@code SessionWiring} then fail the calls under way, reopen the other
- * connections, and have the engine check all its leases.
+ * Lettuce restores a connection that breaks or is closed: by {@code SilenceHandler} for
+ * lack of a reply, or by {@code ReplyOrderGuard} after a failure inside Lettuce. The
+ * {@code LockConnection} replaces one that leads to the wrong server: after
+ * {@code READONLY}, a change of the primary, or {@code RedirectionLoops}. The callbacks
+ * in {@code SessionWiring} then fail the calls under way, reopen the other connections,
+ * and have the engine check all its leases.
  * <p>
  * <b>The primary</b> is found in one of three ways:
  * <ul>
@@ -60,9 +61,10 @@
  * <li>{@code FixedReplicas} serves {@code min-replicas} alone.
  * </ul>
  * For the first two, a {@code ReplicaWatch} polls each {@code ReplicatedPrimary}, which
- * passes the replies to {@code INFO replication} to its {@code KnownReplicas}. There, a
- * replica that has left still counts for a grace period, because it may have been
- * promoted, and with Sentinel until {@code Sentinels} rules that out.
+ * passes the replies to {@code INFO replication} to its {@code KnownReplicas}. If the
+ * user may not call {@code INFO}, a {@code ReplicaCounter} counts them for the default
+ * policy. A replica that has left still counts for a grace period, because it may have
+ * been promoted, and with Sentinel until {@code Sentinels} rules that out.
  * <p>
  * <b>Threads.</b> Replies arrive on Lettuce's threads, which must not block. Connecting
  * does block, so a {@code LockConnection} starts a thread for each attempt.
