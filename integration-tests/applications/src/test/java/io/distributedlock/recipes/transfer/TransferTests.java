@@ -63,9 +63,9 @@ class TransferTests {
 
 	@Test
 	@Transactional
-	void fencedMethodRefusesTheTransactionOfATestAndNamesTheRemedy() {
-		assertThatIllegalStateException().isThrownBy(() -> this.bank.transfer(this.from, this.to, 100))
-			.withMessageContainingAll("@DataJpaTest", "NOT_SUPPORTED");
+	void fencedMethodJoinsTheTransactionOfATest() {
+		this.bank.transfer(this.from, this.to, 100);
+		assertBalances(0, 100);
 	}
 
 	@ParameterizedTest
