@@ -1,0 +1,7 @@
+package io.distributedlock.recipes.checkout;
+
+import org.springframework.data.jpa.repository.JpaRepository;
+
+interface Coupons extends JpaRepository<Coupon, Long> {
+
+}
