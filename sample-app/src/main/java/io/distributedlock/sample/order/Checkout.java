@@ -4,8 +4,10 @@ import java.time.Duration;
 import java.util.Objects;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.sample.OutcomeUnknownException;
 import io.distributedlock.sample.SlowMotion;
 
+import org.springframework.dao.DataAccessException;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.stereotype.Service;
 
@@ -40,10 +42,15 @@ class Checkout {
 	private long charge(String orderId) {
 		this.slowMotion.pause();
 		String key = "charges:" + orderId;
-		long charges = Objects.requireNonNull(this.redis.opsForValue().increment(key));
-		// The page makes up a new order each time, so old counts must not pile up
-		this.redis.expire(key, Duration.ofHours(1));
-		return charges;
+		try {
+			long charges = Objects.requireNonNull(this.redis.opsForValue().increment(key));
+			// The page makes up a new order each time, so old counts must not pile up
+			this.redis.expire(key, Duration.ofHours(1));
+			return charges;
+		}
+		catch (DataAccessException ex) {
+			throw new OutcomeUnknownException(ex);
+		}
 	}
 
 }

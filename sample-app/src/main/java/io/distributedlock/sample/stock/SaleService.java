@@ -15,9 +15,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.LockClosedException;
 import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.sample.OutcomeUnknownException;
 import org.jspecify.annotations.Nullable;
 
+import org.springframework.dao.DataAccessException;
 import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 import org.springframework.stereotype.Service;
 
@@ -68,11 +72,17 @@ public class SaleService {
 
 	private Sale sell(String sku, int units, int buyers, @Nullable AtomicInteger paying, Consumer<String> purchase) {
 		long start = System.nanoTime();
-		List<Outcome> outcomes = all(buyers, sku, purchase);
-		return new Sale(sku, paying != null, units, buyers, Collections.frequency(outcomes, Outcome.SOLD),
-				Collections.frequency(outcomes, Outcome.SOLD_OUT), Collections.frequency(outcomes, Outcome.GAVE_UP),
-				this.room.get(sku), (paying != null) ? paying.get() : 0,
-				TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start));
+		try {
+			List<Outcome> outcomes = all(buyers, sku, purchase);
+			return new Sale(sku, paying != null, units, buyers, Collections.frequency(outcomes, Outcome.SOLD),
+					Collections.frequency(outcomes, Outcome.SOLD_OUT), Collections.frequency(outcomes, Outcome.GAVE_UP),
+					this.room.get(sku), (paying != null) ? paying.get() : 0,
+					TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start));
+		}
+		catch (LockStoreUnavailableException | LockClosedException | DataAccessException ex) {
+			// Other buyers may have their tickets already
+			throw new OutcomeUnknownException(ex);
+		}
 	}
 
 	private static List<Outcome> all(int buyers, String sku, Consumer<String> purchase) {

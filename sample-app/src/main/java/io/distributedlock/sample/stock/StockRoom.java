@@ -2,8 +2,10 @@ package io.distributedlock.sample.stock;
 
 import java.util.concurrent.locks.LockSupport;
 
+import io.distributedlock.sample.OutcomeUnknownException;
 import io.distributedlock.sample.SampleProperties;
 
+import org.springframework.dao.DataAccessException;
 import org.springframework.stereotype.Component;
 
 /**
@@ -49,7 +51,12 @@ class StockRoom {
 		if (available < quantity) {
 			throw new SoldOutException(sku, quantity, available);
 		}
-		this.stock.save(sku, available - quantity);
+		try {
+			this.stock.save(sku, available - quantity);
+		}
+		catch (DataAccessException ex) {
+			throw new OutcomeUnknownException(ex);
+		}
 		return available - quantity;
 	}
 

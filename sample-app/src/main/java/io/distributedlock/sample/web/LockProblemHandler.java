@@ -6,6 +6,7 @@ import io.distributedlock.LockClosedException;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.sample.OutcomeUnknownException;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
@@ -38,6 +39,11 @@ import org.springframework.web.bind.annotation.RestControllerAdvice;
  * <td>503 Service Unavailable</td>
  * <td>Redis cannot be reached, or this instance is stopping</td>
  * <td>try again later</td>
+ * </tr>
+ * <tr>
+ * <td>500 Internal Server Error</td>
+ * <td>the same, but in the middle of work that is not safe to repeat</td>
+ * <td>find out whether the request has taken effect</td>
  * </tr>
  * <tr>
  * <td>400 Bad Request</td>
@@ -78,6 +84,13 @@ class LockProblemHandler {
 		logger.warn(ex.getMessage());
 		return retryAfter(5, HttpStatus.SERVICE_UNAVAILABLE,
 				"The service cannot reach its data at the moment. Try again later.");
+	}
+
+	@ExceptionHandler
+	ProblemDetail unknown(OutcomeUnknownException ex) {
+		logger.warn(ex.getMessage());
+		return ProblemDetail.forStatusAndDetail(HttpStatus.INTERNAL_SERVER_ERROR,
+				"The service lost contact with its data during this request, so the outcome is unknown.");
 	}
 
 	@ExceptionHandler

@@ -7,6 +7,7 @@ import java.util.concurrent.TimeUnit;
 
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockStoreUnavailableException;
+import io.distributedlock.sample.OutcomeUnknownException;
 import org.junit.jupiter.api.Test;
 import org.mockito.InOrder;
 
@@ -17,6 +18,7 @@ import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyInt;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
+import static org.mockito.BDDMockito.willThrow;
 import static org.mockito.Mockito.inOrder;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.never;
@@ -66,8 +68,15 @@ class SaleServiceTests {
 	}
 
 	@Test
-	void failureOfABuyerIsThatOfTheSale() {
+	void outageDuringTheSaleLeavesItsOutcomeUnknown() {
 		given(this.stock.reserve("pear", 1)).willThrow(new LockStoreUnavailableException("No answer", null));
+		assertThatExceptionOfType(OutcomeUnknownException.class).isThrownBy(() -> this.sales.hold("pear", 2, 5, true))
+			.withCauseInstanceOf(LockStoreUnavailableException.class);
+	}
+
+	@Test
+	void outageBeforeTheFirstBuyerIsAPlainFailure() {
+		willThrow(new LockStoreUnavailableException("No answer", null)).given(this.stock).set("pear", 2);
 		assertThatExceptionOfType(LockStoreUnavailableException.class)
 			.isThrownBy(() -> this.sales.hold("pear", 2, 5, true));
 	}

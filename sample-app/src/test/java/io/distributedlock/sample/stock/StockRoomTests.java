@@ -3,8 +3,11 @@ package io.distributedlock.sample.stock;
 import java.time.Duration;
 import java.util.OptionalInt;
 
+import io.distributedlock.sample.OutcomeUnknownException;
 import io.distributedlock.sample.SampleProperties;
 import org.junit.jupiter.api.Test;
+
+import org.springframework.dao.QueryTimeoutException;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -12,6 +15,7 @@ import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyInt;
 import static org.mockito.BDDMockito.given;
 import static org.mockito.BDDMockito.then;
+import static org.mockito.BDDMockito.willThrow;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.never;
 
@@ -42,6 +46,13 @@ class StockRoomTests {
 		assertThatExceptionOfType(SoldOutException.class).isThrownBy(() -> this.room.take("pear", 2))
 			.withMessageContaining("2 of 'pear' wanted, 1 left");
 		then(this.repository).should(never()).save(any(), anyInt());
+	}
+
+	@Test
+	void outcomeIsUnknownIfTheWriteTimesOut() {
+		given(this.repository.find("pear")).willReturn(OptionalInt.of(3));
+		willThrow(new QueryTimeoutException("No answer")).given(this.repository).save("pear", 2);
+		assertThatExceptionOfType(OutcomeUnknownException.class).isThrownBy(() -> this.room.take("pear", 1));
 	}
 
 	@Test
