@@ -88,7 +88,7 @@ class Row {
       this.bar.style.width = '0';
       this.waiting.textContent = '–';
       if (this.element.contains(document.activeElement)) {
-        byId('locks-title').focus();
+        byId('locks-title').focus({ preventScroll: true });
       }
       this.removal = setTimeout(() => {
         rows.delete(this.key);
@@ -114,14 +114,17 @@ export function showLocks(state) {
   rows.forEach((row, key) => held.has(key) || row.leave());
   state.locks.forEach((locked) => rowOf(locked.lock.key).show(locked, now));
   byId('more').hidden = !state.more;
-  // The leader's lock and the job's lock have no row, so they must not be counted below the table
-  showTotals({ ...state.totals, held: state.locks.filter((row) => row.here).length });
+  // The leader's lock has no row, so neither its holder nor its waiter is counted below the table
+  showTotals({ ...state.totals, held: state.locks.filter((row) => row.here).length,
+    waiting: state.locks.reduce((sum, row) => sum + row.waitingHere, 0) });
   showWhetherEmpty();
   summarize(state);
 }
 
 export function showStale(feed) {
   table.classList.add('stale');
+  byId('leader').textContent = 'not known';
+  showWhetherEmpty();
   setFeed(feed, false);
 }
 
@@ -142,11 +145,11 @@ function showLeader(leader) {
   const holder = leader?.lock.holder;
   byId('leader').textContent = holder
     ? `${holder.application}, ${leader.here ? 'this instance' : holder.host}, pid ${holder.pid}`
-    : 'none, another instance is elected soon';
+    : 'none, one is elected soon';
 }
 
 function showWhetherEmpty() {
-  byId('none').hidden = rows.size > 0;
+  byId('none').hidden = rows.size > 0 || table.classList.contains('stale');
   table.hidden = rows.size === 0;
 }
 
@@ -179,4 +182,4 @@ function setFeed(text, live) {
   }
 }
 
-showWhetherEmpty();
+showStale('Connecting');

@@ -21,9 +21,18 @@ function show(state) {
 
 function connect() {
   disconnect();
+  let worked = false;
   source = new EventSource('locks');
-  source.addEventListener('locks', (event) => show(JSON.parse(event.data)));
+  source.addEventListener('locks', (event) => {
+    worked = true;
+    show(JSON.parse(event.data));
+  });
   source.addEventListener('error', () => {
+    // The server ends each stream after some minutes, which is no fault unless the next one fails
+    if (worked) {
+      connect();
+      return;
+    }
     showStale('Reconnecting');
     if (source.readyState === EventSource.CLOSED) {
       retry = setTimeout(connect, RETRY_MILLIS);

@@ -11,7 +11,6 @@ import io.distributedlock.LockStoreException;
 import io.distributedlock.actuate.endpoint.LockDescriptors;
 import io.distributedlock.actuate.endpoint.LocksEndpoint;
 import io.distributedlock.sample.leader.LeaderConfiguration;
-import io.distributedlock.sample.report.StockCheck;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -74,8 +73,6 @@ class LockLookout {
 			.collect(Collectors.groupingBy(LockDescriptors.Wait::key, Collectors.counting()));
 		Function<LockDescriptors.Lock, LockTable.Row> row = (lock) -> new LockTable.Row(lock,
 				heldHere.contains(lock.key()), waitingHere.getOrDefault(lock.key(), 0L));
-		// The page shows the job in a table of its own
-		locks.remove(StockCheck.NAME);
 		LockDescriptors.Lock leader = locks.remove(LeaderConfiguration.KEY);
 		return new LockTable(Instant.now(), (leader != null) ? row.apply(leader) : null,
 				locks.values().stream().map(row).toList(), cursor != null, here.totals(), null);

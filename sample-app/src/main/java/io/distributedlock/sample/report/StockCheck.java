@@ -13,17 +13,15 @@ import org.springframework.stereotype.Service;
 
 /**
  * A scheduled job: all instances fire it, and one runs it.
- *
- * @since 0.1.0
  */
 @Service
-public class StockCheck {
+class StockCheck {
 
 	/**
 	 * The name of the job and its lock. The annotation repeats it, so that the code on
 	 * the page can be copied.
 	 */
-	public static final String NAME = "stock-check";
+	static final String NAME = "stock-check";
 
 	private static final Log logger = LogFactory.getLog(StockCheck.class);
 

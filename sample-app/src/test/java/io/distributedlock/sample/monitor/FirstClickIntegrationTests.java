@@ -38,7 +38,7 @@ class FirstClickIntegrationTests {
 			new Button("Sell with the lock", "Exact", "stock::ticket", "cashiers"),
 			new Button("Count the tickets", "Counted: 0 tickets.", "stock::ticket"),
 			new Button("Send a payment twice", "Charged once", "checkout::"),
-			new Button("Check the stock now", "Your click started the job."),
+			new Button("Check the stock now", "Your click started the job.", "stock-check"),
 			new Button("Provoke a deadlock", "Gave way", "account::A", "account::B"),
 			new Button("Simulate a failover", "Nothing lost", "unfenced-wallet", "wallet"));
 
@@ -56,7 +56,7 @@ class FirstClickIntegrationTests {
 	static void start() {
 		int port = SampleInstance.findFreePort();
 		instance = SampleInstance.launch("--sample.redis.port=" + port, "--sample.stocktaking-time=1500ms",
-				"--sample.report-time=100ms");
+				"--sample.report-time=1500ms");
 		browser = Browser.open();
 		instance.awaitStarted();
 		client = RedisClient.create(RedisURI.create("127.0.0.1", port));

@@ -174,6 +174,22 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 	}
 
 	@Test
+	void doesNotCountTheWaitForTheLeadersLock() {
+		await().until(() -> text("leader"), (leader) -> leader.contains("this instance"));
+		var candidate = this.locks
+			.acquireAsync(LockSpec.of("leader").withKey("shop").withWaitTime(Duration.ofMinutes(1)));
+		try {
+			hold("later");
+			await().until(this::keys, List.of("later")::equals);
+			assertThat(candidate).isNotDone();
+			assertThat(text("totals")).containsPattern("waiting here\\s+0\\b");
+		}
+		finally {
+			candidate.cancel(false);
+		}
+	}
+
+	@Test
 	void showsWaiters() {
 		LockLease lease = hold("busy");
 		var waiting = this.locks.acquireAsync(LockSpec.of("busy").withWaitTime(Duration.ofMinutes(1)));
@@ -214,6 +230,22 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 		assertThat(text("counted")).contains("The lock of 'stock::ticket' was lost");
 		await().until(() -> text("message"), "Released stock::ticket by force."::equals);
 		browser.manage().logs().get(LogType.BROWSER);
+	}
+
+	@Test
+	void staysLiveWhenAHealthyServerEndsTheStream() {
+		browser.executeScript("""
+				const feed = document.getElementById('feed');
+				window.states = [];
+				new MutationObserver(() => states.push(feed.textContent)).observe(feed, { childList: true });""");
+		// The monitor's lock makes the next stream wait for the start
+		synchronized (this.monitor) {
+			this.monitor.stop();
+			this.monitor.start();
+		}
+		hold("later");
+		await().until(this::keys, List.of("later")::equals);
+		assertThat((List<?>) browser.executeScript("return states")).isEmpty();
 	}
 
 	@Test
