@@ -51,12 +51,21 @@ export function reason(error) {
   return (error instanceof TypeError) ? 'The application does not answer.' : error.message;
 }
 
-/** Runs the action of a button. Meanwhile, the button stays focusable, but does nothing when it is pressed again. */
-export async function whileBusy(buttons, work) {
+/** Whether a request was turned away. After any other failure, it may have taken effect. */
+export function wasTurnedAway(error) {
+  return [400, 423, 503].includes(error.status);
+}
+
+/**
+ * Runs the action of a button, and brings the place of its result into view. Meanwhile, the button stays focusable, but
+ * does nothing when it is pressed again.
+ */
+export async function whileBusy(buttons, result, work) {
   if (buttons.some((button) => button.ariaDisabled === 'true')) {
     return;
   }
   clearNotices();
+  result.scrollIntoView({ block: 'nearest' });
   buttons.forEach((button) => button.ariaDisabled = 'true');
   try {
     await work();
@@ -66,9 +75,10 @@ export async function whileBusy(buttons, work) {
   }
 }
 
-/** A notice tells of one action, and would be mistaken for the outcome of the next. */
+/** The notice of an action that has ended would be mistaken for the outcome of the next. */
 export function clearNotices() {
-  document.querySelectorAll('.message:not(.lasting)').forEach((notice) => setText(notice, ''));
+  document.querySelectorAll('.card:not(:has([aria-disabled=true])) .message:not(.lasting)')
+    .forEach((notice) => setText(notice, ''));
 }
 
 export function setText(status, text, bad = false) {

@@ -2,11 +2,11 @@
  * The cards whose button only sends requests and shows how they ended.
  */
 
-import { SKU, byId, duration, element, quantity, reason, send, setText, showResult, whileBusy } from './common.js';
+import { SKU, byId, duration, element, quantity, reason, send, setText, showResult, wasTurnedAway, whileBusy } from './common.js';
 
 // A slow holder
 
-byId('count').addEventListener('click', () => whileBusy([byId('count')], async () => {
+byId('count').addEventListener('click', () => whileBusy([byId('count')], byId('counted'), async () => {
   setText(byId('counted'), 'Counting the tickets.');
   try {
     const counted = await send('POST', `stock/${SKU}/count`);
@@ -32,22 +32,35 @@ async function clickPay(orderId, once) {
   }
 }
 
-byId('double-click').addEventListener('click', () => whileBusy([byId('double-click')], async () => {
+function showPayment(result, orderId, clicks) {
+  const errors = clicks.filter((click) => click.status === 'rejected').map((click) => click.reason);
+  const unknown = errors.find((error) => !wasTurnedAway(error));
+  if (unknown) {
+    showResult(result, 'bad', 'Outcome unknown', `Order ${orderId} may have been charged. ${reason(unknown)}`);
+    return;
+  }
+  const charges = Math.max(...clicks.map((click) => click.value ?? 0));
+  const verdict = ['Not charged', 'Charged once', 'Charged twice'][charges];
+  const requests = `order ${orderId} · ${clicks.length} requests`;
+  if (errors.length === clicks.length) {
+    showResult(result, 'bad', verdict, reason(errors[0]));
+  }
+  else if (errors.length > 0) {
+    showResult(result, '', verdict, `${requests} · ${errors.length} failed`);
+  }
+  else {
+    const refused = clicks.filter((click) => click.value === 0).length;
+    showResult(result, (charges === 1) ? 'good' : 'bad', verdict, `${requests} · ${refused} refused`);
+  }
+}
+
+byId('double-click').addEventListener('click', () => whileBusy([byId('double-click')], byId('payments'), async () => {
   showResult(byId('once'), '', 'Comes next', '');
   for (const once of [false, true]) {
     const result = byId(once ? 'once' : 'twice');
     const orderId = crypto.randomUUID().slice(0, 8);
     showResult(result, '', 'Paying', `order ${orderId}`);
-    try {
-      const clicks = await Promise.all([clickPay(orderId, once), clickPay(orderId, once)]);
-      const charges = Math.max(...clicks);
-      const refused = clicks.filter((click) => click === 0).length;
-      showResult(result, (charges === 1) ? 'good' : 'bad', ['Not charged', 'Charged once', 'Charged twice'][charges],
-        `order ${orderId} · ${clicks.length} requests · ${refused} refused`);
-    }
-    catch (error) {
-      showResult(result, 'bad', 'A request failed', reason(error));
-    }
+    showPayment(result, orderId, await Promise.allSettled([clickPay(orderId, once), clickPay(orderId, once)]));
   }
 }));
 
@@ -64,7 +77,7 @@ function cycleMember(link, index) {
   return member;
 }
 
-byId('provoke').addEventListener('click', () => whileBusy([byId('provoke')], async () => {
+byId('provoke').addEventListener('click', () => whileBusy([byId('provoke')], byId('provoked'), async () => {
   byId('cycle').replaceChildren();
   try {
     const { cycle, millis } = await send('POST', 'transfers/deadlock');
@@ -79,16 +92,24 @@ byId('provoke').addEventListener('click', () => whileBusy([byId('provoke')], asy
 
 // A lost lock
 
-byId('fail-over').addEventListener('click', () => whileBusy([byId('fail-over')], async () => {
+function showDeposits(result, { confirmed, balance, disturbed }) {
+  if (disturbed) {
+    showResult(result, '', 'Disturbed',
+      'A release by force disturbed the demonstration: the first deposit was told, and rolled back. Try again.');
+    return;
+  }
+  const exact = confirmed === balance;
+  showResult(result, exact ? 'good' : 'bad', exact ? 'Nothing lost' : `${confirmed - balance} lost`,
+    `${exact ? 'first deposit refused · ' : ''}${confirmed} confirmed · balance ${balance}`);
+}
+
+byId('fail-over').addEventListener('click', () => whileBusy([byId('fail-over')], byId('deposits'), async () => {
   showResult(byId('fenced'), '', 'Comes next', '');
   for (const fenced of [false, true]) {
     const result = byId(fenced ? 'fenced' : 'unfenced');
     showResult(result, '', 'Depositing', '');
     try {
-      const { confirmed, balance } = await send('POST', `wallet/failover?fenced=${fenced}`);
-      const exact = confirmed === balance;
-      showResult(result, exact ? 'good' : 'bad', exact ? 'Nothing lost' : `${confirmed - balance} lost`,
-        `${exact ? 'first deposit refused · ' : ''}${confirmed} confirmed · balance ${balance}`);
+      showDeposits(result, await send('POST', `wallet/failover?fenced=${fenced}`));
     }
     catch (error) {
       showResult(result, 'bad', 'No deposits', reason(error));

@@ -56,16 +56,13 @@ async function endOfRun() {
 }
 
 // The button is busy for the whole run, or the second half of a double click would report the first as an obstacle
-byId('check').addEventListener('click', () => whileBusy([byId('check')], async () => {
+byId('check').addEventListener('click', () => whileBusy([byId('check')], byId('checked'), async () => {
   const notice = byId('checked');
   try {
     await send('POST', 'jobs/stock-check?wait=false');
     setText(notice, 'Your click started the job, and that run is going on.');
     await endOfRun();
-    // A later action may have removed the notice
-    if (notice.textContent) {
-      setText(notice, 'Your click started the job.');
-    }
+    setText(notice, 'Your click started the job.');
   }
   catch (error) {
     setText(notice, (error.status === 423) ? 'The job was busy, so your click did not start it.' : reason(error), true);

@@ -23,20 +23,26 @@ export function confirmRelease(shown) {
 
 /** The endpoint releases whoever holds the lock, so this looks once more just before it asks for that. */
 async function release(key, chosen) {
-  const message = byId('message');
   const done = `The holder that you chose is done with ${key}. Nothing was released.`;
   try {
     if (!hasSameHolder(await chosen, await send('GET', pathOf(key)))) {
-      setText(message, done);
+      report(done);
       return;
     }
     await send('DELETE', pathOf(key));
-    setText(message, `Released ${key} by force.`);
+    report(`Released ${key} by force.`);
   }
   catch (error) {
     const free = error.status === 404;
-    setText(message, free ? done : `${key} is not released. ${reason(error)}`, !free);
+    report(free ? done : `${key} is not released. ${reason(error)}`, !free);
   }
+}
+
+function report(text, bad = false) {
+  const message = byId('message');
+  setText(message, text, bad);
+  // Only the card scrolls to its message: scrollIntoView would move the page, too
+  message.closest('.card').scrollTop = 0;
 }
 
 function hasSameHolder(before, now) {

@@ -2,10 +2,7 @@
  * The sale of tickets, with and without the lock.
  */
 
-import { SKU, byId, duration, number, quantity, reason, send, showResult, whileBusy } from './common.js';
-
-/** With these statuses, a sale has not begun. After any other failure, some buyers may have their tickets. */
-const REFUSED = [400, 423];
+import { SKU, byId, duration, number, quantity, reason, send, showResult, wasTurnedAway, whileBusy } from './common.js';
 
 const form = byId('sale');
 
@@ -20,8 +17,8 @@ function sell(locked) {
   // A number field also accepts 1e2 and 5.0, which the server would not take for integers
   const units = form.units.valueAsNumber;
   const buyers = form.buyers.valueAsNumber;
-  whileBusy([...form.querySelectorAll('button')], async () => {
-    const result = byId(locked ? 'with' : 'without');
+  const result = byId(locked ? 'with' : 'without');
+  whileBusy([...form.querySelectorAll('button')], result, async () => {
     showResult(result, '', 'Selling', `${quantity(buyers, 'buyer')} for ${quantity(units, 'ticket')}`);
     try {
       showSale(result, await send('POST', `stock/${SKU}/sale?${new URLSearchParams({ units, buyers, locked })}`));
@@ -33,7 +30,7 @@ function sell(locked) {
 }
 
 function showFailure(result, error) {
-  if (REFUSED.includes(error.status)) {
+  if (wasTurnedAway(error)) {
     showResult(result, 'bad', 'No sale', reason(error));
   }
   else {

@@ -1,8 +1,11 @@
 package io.distributedlock.sample.wallet;
 
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.LockLease;
 import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.engine.LockSettings;
@@ -42,11 +45,14 @@ class FailoverController implements DisposableBean {
 	@DistributedLock(name = "failover", waitTime = "0")
 	Outcome failOver(@RequestParam boolean fenced) {
 		this.wallet.empty();
+		Optional<LockLease> outer = LockLease.current();
+		AtomicBoolean unaware = new AtomicBoolean();
 		Runnable overtake = () -> {
 			this.slowMotion.pause();
 			CompletableFuture
 				.runAsync(() -> depositElsewhere(10, fenced), (task) -> new Thread(task, "Second deposit").start())
 				.join();
+			unaware.set(isHeld(outer) && isHeld(LockLease.current()));
 		};
 		try {
 			if (fenced) {
@@ -55,11 +61,17 @@ class FailoverController implements DisposableBean {
 			else {
 				this.wallet.deposit(100, overtake);
 			}
-			return new Outcome(110, this.wallet.balance());
+			return new Outcome(110, this.wallet.balance(), false);
 		}
 		catch (LockLostException ex) {
-			return new Outcome(10, this.wallet.balance());
+			// A deposit that knows of a lost lock rolls back even without the fence
+			boolean refusedByFence = fenced && unaware.get();
+			return new Outcome(10, this.wallet.balance(), !refusedByFence);
 		}
+	}
+
+	private static boolean isHeld(Optional<LockLease> lease) {
+		return lease.filter(LockLease::isHeld).isPresent();
 	}
 
 	private void depositElsewhere(int amount, boolean fenced) {
@@ -79,8 +91,10 @@ class FailoverController implements DisposableBean {
 	 *
 	 * @param confirmed the sum of the deposits that succeeded
 	 * @param balance what the wallet has
+	 * @param disturbed whether the first deposit was told that it had lost a lock, as
+	 * happens after a release by force
 	 */
-	record Outcome(int confirmed, int balance) {
+	record Outcome(int confirmed, int balance, boolean disturbed) {
 	}
 
 }

@@ -114,6 +114,12 @@ abstract class AbstractPageIntegrationTests extends AbstractMonitorIntegrationTe
 			.orElseThrow();
 	}
 
+	protected static void confirmRelease() {
+		await().until(() -> browser.findElement(By.id("confirm")).isDisplayed());
+		browser.findElement(By.cssSelector("#confirm button[value=release]")).click();
+		await().until(() -> !text("message").isEmpty());
+	}
+
 	protected static ConditionFactory await() {
 		return Awaitility.await().atMost(Duration.ofSeconds(60)).ignoreExceptions();
 	}

@@ -157,9 +157,9 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 	void failoverLosesADepositOnlyWithoutTheFence() {
 		for (int i = 0; i < 2; i++) {
 			assertThat(send(HttpMethod.POST, "/wallet/failover?fenced=false").getBody())
-				.isEqualTo("{\"confirmed\":110,\"balance\":100}");
+				.isEqualTo("{\"confirmed\":110,\"balance\":100,\"disturbed\":false}");
 			assertThat(send(HttpMethod.POST, "/wallet/failover?fenced=true").getBody())
-				.isEqualTo("{\"confirmed\":10,\"balance\":10}");
+				.isEqualTo("{\"confirmed\":10,\"balance\":10,\"disturbed\":false}");
 		}
 	}
 

@@ -3,6 +3,8 @@ package io.distributedlock.sample.monitor;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 import io.distributedlock.LockLease;
@@ -11,6 +13,7 @@ import io.lettuce.core.api.async.RedisListAsyncCommands;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
@@ -19,6 +22,7 @@ import org.openqa.selenium.logging.LogType;
 import org.springframework.data.redis.core.RedisCallback;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.BDDMockito.willAnswer;
 
 /**
  * The page does what the user meant, and says truthfully what has happened.
@@ -59,22 +63,68 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 	@Test
 	void saleIsInterruptedIfRedisHangsAfterATicketWasSold() {
 		List<LockLease> cashiers = beginSaleThatWaitsForTheCashiers();
-		// Redis answers nothing more on the shop's shared connection until the push
-		this.redis.execute((RedisCallback<?>) (connection) -> {
-			@SuppressWarnings("unchecked")
-			var commands = (RedisListAsyncCommands<byte[], byte[]>) connection.getNativeConnection();
-			return commands.blpop(60, new byte[] { 1 });
-		});
-		try {
+		whileRedisHangs(() -> {
 			cashiers.forEach(LockLease::release);
 			assertThat(awaitEndOfSale("with")).contains("Sale interrupted", "Tickets may have been sold");
+		});
+	}
+
+	@Test
+	void outcomeOfAPaymentIsUnknownIfRedisHangs() {
+		try {
+			whileRedisHangs(() -> {
+				browser.findElement(By.id("double-click")).click();
+				await().until(() -> verdict("twice"), (verdict) -> !verdict.equals("Paying"));
+				assertThat(text("twice")).contains("Outcome unknown", "may have been charged")
+					.doesNotContain("Try again");
+			});
 		}
 		finally {
-			// A pipeline has a connection of its own
-			this.redis.executePipelined(
-					(RedisCallback<?>) (connection) -> connection.listCommands().lPush(new byte[] { 1 }, new byte[0]));
+			await().until(() -> !isBusy("double-click"));
+			this.redis.delete(this.redis.keys("charges:*"));
 			browser.manage().logs().get(LogType.BROWSER);
 		}
+	}
+
+	@ParameterizedTest(name = "release of {0} during the deposit under {1}")
+	@CsvSource({ "unfenced-wallet, unfenced-wallet, unfenced", "wallet, wallet, fenced", "failover, wallet, fenced" })
+	void releaseByForceDisturbsTheFailover(String released, String deposit, String result) {
+		CountDownLatch paused = new CountDownLatch(1);
+		CountDownLatch resumed = new CountDownLatch(1);
+		willAnswer((call) -> {
+			if (LockLease.current().orElseThrow().key().equals(deposit)) {
+				paused.countDown();
+				resumed.await(1, TimeUnit.MINUTES);
+			}
+			return null;
+		}).given(this.slowMotion).pause();
+		browser.findElement(By.id("fail-over")).click();
+		try {
+			await().until(() -> paused.getCount() == 0 && keys().contains(released));
+			button(released).click();
+			confirmRelease();
+		}
+		finally {
+			resumed.countDown();
+		}
+		await().until(() -> !isBusy("fail-over"));
+		assertThat(text(result)).contains("A release by force disturbed the demonstration")
+			.doesNotContain("Nothing lost");
+	}
+
+	@Test
+	void noticeOfTheCountStaysWhileASaleWaitsForIt() {
+		browser.findElement(By.id("count")).click();
+		await().until(this::keys, List.of("stock::ticket")::equals);
+		sell("1", "1", true);
+		String notice = text("counted");
+		await().until(this::keys, List.of("sale", "stock::ticket")::equals);
+		button("stock::ticket").click();
+		confirmRelease();
+		awaitEndOfSale("with");
+		await().until(() -> !isBusy("count"));
+		browser.manage().logs().get(LogType.BROWSER);
+		assertThat(notice).isEqualTo("Counting the tickets.");
 	}
 
 	@Test
@@ -124,6 +174,24 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 		assertThat(text("message")).isEmpty();
 	}
 
+	private void whileRedisHangs(Runnable work) {
+		// Redis answers nothing more on the shop's shared connection until the push
+		this.redis.execute((RedisCallback<?>) (connection) -> {
+			@SuppressWarnings("unchecked")
+			var commands = (RedisListAsyncCommands<byte[], byte[]>) connection.getNativeConnection();
+			return commands.blpop(60, new byte[] { 1 });
+		});
+		try {
+			work.run();
+		}
+		finally {
+			// A pipeline has a connection of its own
+			this.redis.executePipelined(
+					(RedisCallback<?>) (connection) -> connection.listCommands().lPush(new byte[] { 1 }, new byte[0]));
+			browser.manage().logs().get(LogType.BROWSER);
+		}
+	}
+
 	private List<LockLease> beginSaleThatWaitsForTheCashiers() {
 		List<LockLease> cashiers = Stream.generate(() -> hold(LockSpec.of("cashiers").withPermits(3)))
 			.limit(3)
@@ -143,12 +211,6 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 	private static String awaitEndOfSale(String result) {
 		await().until(() -> verdict(result), (verdict) -> !verdict.equals("Selling"));
 		return text(result).replace('\n', ' ');
-	}
-
-	private static void confirmRelease() {
-		await().until(() -> browser.findElement(By.id("confirm")).isDisplayed());
-		browser.findElement(By.cssSelector("#confirm button[value=release]")).click();
-		await().until(() -> !text("message").isEmpty());
 	}
 
 }
