@@ -4,6 +4,7 @@ import java.util.Set;
 
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.stereotype.Service;
+import org.springframework.util.Assert;
 
 @Service
 class Checkout {
@@ -19,6 +20,7 @@ class Checkout {
 
 	void buy(long cartId, Long couponId) {
 		Set<Long> productIds = this.carts.findProductIds(cartId);
+		Assert.state(!productIds.isEmpty(), "The cart is empty");
 		long shipping = this.carrier.quote(productIds);
 		this.orders.place(cartId, productIds, couponId, shipping);
 	}

@@ -9,7 +9,7 @@ import org.springframework.context.annotation.Import;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-@DataJpaTest(properties = "distributed-lock.transaction.stale-reads=fail")
+@DataJpaTest(properties = "distributed-lock.wait-time=0")
 @AutoConfigureTestLocks
 @Import({ Checkout.class, Orders.class, Carrier.class })
 class CheckoutRollbackTests {
