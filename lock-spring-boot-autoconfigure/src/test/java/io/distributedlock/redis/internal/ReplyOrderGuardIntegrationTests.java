@@ -78,6 +78,10 @@ class ReplyOrderGuardIntegrationTests {
 		this.client = RedisClient.create(this.resources, RedisURI.create(this.redis.host(), this.redis.port()));
 		this.client.setOptions(ClientOptions.builder().decodeBufferPolicy(new FailingPolicy()).build());
 		this.connection = this.client.connect();
+		// The handshake completes its future before its last reply is fully decoded, and
+		// must not get the error
+		this.connection.sync().ping();
+		this.channels.get(0).eventLoop().submit(() -> null).syncUninterruptibly();
 	}
 
 	@AfterEach

@@ -43,11 +43,13 @@ final class Rules {
 	}
 
 	/**
-	 * Return how many warnings say that the code has joined a completed transaction.
+	 * Return how many warnings say that the code has joined a completed transaction. With
+	 * JDBC, there is none if the driver tells that the listener has done nothing.
 	 */
-	int warningsOfLateWrites() {
+	int warningsOfLateWrites(boolean driverTells) {
 		Lock lock = this.cell.lock();
-		return (this.cell.call() == Call.JOINS_COMPLETED && lock != Lock.NO_LOCK && !lock.isFenced()) ? 1 : 0;
+		boolean joins = this.cell.call() == Call.JOINS_COMPLETED && lock != Lock.NO_LOCK && !lock.isFenced();
+		return (joins && (this.jpa || !driverTells)) ? 1 : 0;
 	}
 
 	private @Nullable Class<? extends Throwable> attempt(End end) {

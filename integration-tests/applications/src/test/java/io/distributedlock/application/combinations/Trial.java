@@ -87,7 +87,8 @@ final class Trial {
 			this.application.executor.submit(this::assertNothingIsLeftOnTheThread).get();
 			assertThat(this.application.pool.getHikariPoolMXBean().getActiveConnections()).isZero();
 		}
-		assertThat(this.application.lateWrites.list).hasSize(rules.warningsOfLateWrites());
+		assertThat(this.application.lateWrites.list)
+			.hasSize(rules.warningsOfLateWrites(!this.application.pool.getJdbcUrl().startsWith("jdbc:h2:")));
 		if (this.token != null && !rules.isLockTokenLost()) {
 			this.locks.release(this.spec, this.token);
 		}
