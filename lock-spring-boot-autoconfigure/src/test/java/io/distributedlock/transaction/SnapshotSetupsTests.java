@@ -40,15 +40,18 @@ import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.TransactionManagementConfigurer;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.event.TransactionPhase;
 import org.springframework.transaction.event.TransactionalEventListener;
 import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 /**
  * Tests the refusal of snapshots beside listeners, routers, late connections and a second
@@ -101,6 +104,23 @@ class SnapshotSetupsTests {
 		assertThat(this.runs).hasValue(1);
 		assertThat(this.log.warnings()).anyMatch((warning) -> warning.contains("protects no data"));
 		assertRefused(() -> in(manager, readAndLock));
+	}
+
+	@ParameterizedTest
+	@ValueSource(booleans = { false, true })
+	void refusalBeforeTheCommitRollsTheTransactionBack(boolean inOwnTransaction) {
+		// This pool commits whatever is left when Spring restores auto-commit
+		this.repeatable.setAutoCommit(true);
+		JdbcTemplate sql = new JdbcTemplate(this.repeatable);
+		sql.execute("create table purchase (id int)");
+		PlatformTransactionManager manager = start(new JdbcTransactionManager(this.repeatable));
+		TransactionTemplate own = new TransactionTemplate(manager);
+		own.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+		Runnable listener = inOwnTransaction ? () -> own.executeWithoutResult((status) -> lock()) : this::lock;
+		Throwable refusal = catchThrowable(() -> in(manager, () -> sql.update("insert into purchase values (1)"),
+				() -> this.context.publishEvent(new Committing(listener))));
+		assertThat(sql.queryForList("select id from purchase")).isEmpty();
+		assertThat(refusal).isInstanceOf(IllegalStateException.class).hasMessageContaining("as of the first read");
 	}
 
 	@Test
@@ -280,8 +300,16 @@ class SnapshotSetupsTests {
 	record Ordered(Runnable work) {
 	}
 
+	record Committing(Runnable work) {
+	}
+
 	@EnableTransactionManagement
 	static class Transactions {
+
+		@TransactionalEventListener(phase = TransactionPhase.BEFORE_COMMIT)
+		void on(Committing event) {
+			event.work().run();
+		}
 
 		@TransactionalEventListener
 		@Transactional(propagation = Propagation.REQUIRES_NEW)
