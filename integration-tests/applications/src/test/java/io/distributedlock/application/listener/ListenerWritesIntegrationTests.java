@@ -156,15 +156,19 @@ class ListenerWritesIntegrationTests {
 			this.context.publishEvent(new Completed(work));
 			status.setRollbackOnly();
 		});
-		this.transaction.executeWithoutResult(
-				(status) -> TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+		Runnable callback = () -> this.wallets.joined(this::credit);
+		this.transaction.executeWithoutResult((status) -> {
+			TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
 
-					@Override
-					public void afterCommit() {
-						work.run();
-					}
+				@Override
+				public void afterCommit() {
+					callback.run();
+				}
 
-				}));
+			});
+			// The lock of a callback is kept until after the listeners
+			this.context.publishEvent(new Completed(() -> seen.add(stored())));
+		});
 		assertThat(seen).containsExactly(1, 2);
 	}
 
@@ -187,6 +191,26 @@ class ListenerWritesIntegrationTests {
 				assertThat(stored()).isZero();
 			});
 			assertThat(stored()).isEqualTo(2);
+		});
+	}
+
+	@Test
+	void innerLockIsCommittedWithItsTransactionalCaller() {
+		afterCommit(() -> {
+			this.transaction.executeWithoutResult((status) -> {
+				this.wallets.bare(this::credit);
+				assertThat(stored()).isZero();
+				assertThat(locks().inspect(LockSpec.of("wallet")).held()).isTrue();
+			});
+			assertThat(stored()).isOne();
+		});
+	}
+
+	@Test
+	void semaphoreCommitsNothing() {
+		afterCommit(() -> {
+			locks().executeWithoutResult(LockSpec.of("carrier").withPermits(2), (lease) -> credit());
+			assertThat(stored()).isZero();
 		});
 	}
 
