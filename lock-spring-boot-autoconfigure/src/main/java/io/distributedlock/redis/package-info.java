@@ -1,7 +1,8 @@
 /**
  * Locks on one Redis: standalone, replicated, Sentinel or Cluster. {@code RedisLockStore}
- * has the operations, and Lua scripts make the decisions. Code that Redlock uses, too, is
- * in package {@code redis.internal}.
+ * has the operations, and Lua scripts make the decisions. Package {@code command} sends
+ * them, {@code connection} finds the primary, and {@code replica} waits for its replicas.
+ * Code that Redlock uses, too, is in package {@code internal}.
  * <p>
  * <b>An acquisition or release</b> takes these steps:
  * <ol>
@@ -14,7 +15,8 @@
  * <li><b>Read.</b> The reply becomes an {@code Attempt} or a {@code Released}. If the
  * lock is now reserved for a waiter, {@code TurnChecks} makes Redis move on should that
  * waiter not claim it.
- * <li><b>Confirm.</b> If the primary has replicas, a grant waits for them, as told below.
+ * <li><b>Confirm.</b> If the primary has replicas, the {@code ReplicationGuard} holds a
+ * grant back until they have it.
  * </ol>
  * <p>
  * Of the other requests, only those that keep or renew a shared lock use that queue. The
@@ -35,36 +37,8 @@
  * {@code LockConnection} replaces one that leads to the wrong server: after
  * {@code READONLY}, a change of the primary, or {@code RedirectionLoops}. The callbacks
  * in {@code SessionWiring} then fail the calls under way, reopen the other connections,
- * and have the engine check all its leases.
- * <p>
- * <b>The primary</b> is found in one of three ways:
- * <ul>
- * <li>A {@code PrimaryWatch} polls a {@code PrimarySource}, which also decides between
- * servers that disagree: {@code Sentinels}, or {@code StaticNodes} for
- * {@code masterreplica.nodes}. Such a primary is <em>watched</em>. When it changes,
+ * and have the engine check all its leases. After a change of the primary,
  * {@code RecentReleases} repeats the latest releases on its successor.
- * <li>In a Cluster, the {@code LockClusterClient} polls the nodes while there are signs
- * of trouble, at the {@code ClusterPace}.
- * <li>Behind one address, a new connection finds it. If the application reads from
- * replicas, that address may be one of them, so {@code PrimaryLookup} asks it.
- * </ul>
- * <p>
- * <b>Replicas confirm</b> a grant through the {@code ReplicationGuard}, which has a
- * {@code LockConnection} of its own because {@code WAIT} blocks. {@code WAIT} covers only
- * the writes of its connection, so {@code ConfirmingWrites} first renews the lock there.
- * A {@code ReplicaPolicy} says how many replicas are needed:
- * <ul>
- * <li>{@code ResponsiveReplicas} is the default. It waits once the
- * {@code ReplicationProbe} has found replicas, and leaves out those that use up the
- * {@code DelayBudget}, until {@code SlowReplicas} lets them return.
- * <li>{@code AllReplicas} serves {@code wait-for-replicas=true}, and leaves none out.
- * <li>{@code FixedReplicas} serves {@code min-replicas} alone.
- * </ul>
- * For the first two, a {@code ReplicaWatch} polls each {@code ReplicatedPrimary}, which
- * passes the replies to {@code INFO replication} to its {@code KnownReplicas}. If the
- * user may not call {@code INFO}, a {@code ReplicaCounter} counts them for the default
- * policy. A replica that has left still counts for a grace period, because it may have
- * been promoted, and with Sentinel until {@code Sentinels} rules that out.
  * <p>
  * <b>Threads.</b> Replies arrive on Lettuce's threads, which must not block. Connecting
  * does block, so a {@code LockConnection} starts a thread for each attempt.

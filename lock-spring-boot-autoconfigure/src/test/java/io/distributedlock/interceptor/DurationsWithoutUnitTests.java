@@ -7,7 +7,7 @@ import io.distributedlock.DistributedLock;
 import io.distributedlock.InvalidLockDefinitionException;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
-import io.distributedlock.autoconfigure.DistributedLockProperties;
+import io.distributedlock.autoconfigure.properties.DistributedLockProperties;
 import io.distributedlock.testsupport.OwnLog;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -62,8 +62,7 @@ class DurationsWithoutUnitTests extends AbstractDefinitionsTests {
 		waitFor(text);
 		assertThat(spec(Waiting.class).waitTime()).isEqualTo(meant);
 		this.runner.withPropertyValues("distributed-lock.wait-time=" + text)
-			.run((context) -> assertThat(context.getBean(DistributedLockProperties.class).getWaitTime())
-				.isEqualTo(meant));
+			.run((context) -> assertThat(context.getBean(DistributedLockProperties.class).waitTime()).isEqualTo(meant));
 		assertThat(this.log.warnings()).noneMatch((warning) -> warning.contains("has no unit"));
 	}
 

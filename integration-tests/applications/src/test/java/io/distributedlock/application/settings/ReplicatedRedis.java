@@ -54,6 +54,9 @@ final class ReplicatedRedis implements AutoCloseable {
 				StatefulRedisConnection<String, String> toReplica = client
 					.connect(RedisURI.create("127.0.0.1", replicaPort))) {
 			this.replicaProcess = toReplica.sync().info("server").split("process_id:", 2)[1].split("\\s", 2)[0];
+			// Locks wait only for a replica that has acknowledged a write. Without one,
+			// they would begin to do so up to a second after the first lock
+			toPrimary.sync().set("first", "write");
 			await().atMost(Duration.ofSeconds(30)).until(() -> toPrimary.sync().waitForReplication(1, 100) == 1);
 		}
 		finally {
