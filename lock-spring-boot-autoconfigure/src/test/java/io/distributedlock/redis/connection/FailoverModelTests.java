@@ -2,7 +2,6 @@ package io.distributedlock.redis.connection;
 
 import java.util.stream.LongStream;
 
-import io.distributedlock.redis.connection.FailoverModel;
 import io.distributedlock.redis.connection.FailoverModel.Failover;
 import io.distributedlock.redis.connection.FailoverModel.Result;
 import io.distributedlock.redis.connection.FailoverModel.Rule;
