@@ -52,8 +52,7 @@ final class ExecutorTask {
 	}
 
 	private static boolean onlyDispatches(StackFrame frame) {
-		// Later JDKs call the task of a ForkJoinPool from a method 'compute' of an
-		// adapter
+		// A ForkJoinPool calls its task from a method 'compute' of an adapter
 		if (frame.getClassName().startsWith(CONCURRENT + "ForkJoinTask$")) {
 			return true;
 		}

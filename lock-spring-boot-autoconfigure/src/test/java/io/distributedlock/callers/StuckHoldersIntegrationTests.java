@@ -247,13 +247,11 @@ class StuckHoldersIntegrationTests {
 		}
 
 		/**
-		 * Hold a lock on a thread that hangs, and is virtual if the JDK has such threads.
+		 * Hold a lock on a virtual thread that hangs.
 		 */
 		private void hang(LockSpec spec) {
 			SimpleAsyncTaskExecutor threads = new SimpleAsyncTaskExecutor("hung-");
-			if (Runtime.version().feature() >= 21) {
-				threads.setVirtualThreads(true);
-			}
+			threads.setVirtualThreads(true);
 			CompletableFuture<Boolean> held = new CompletableFuture<>();
 			threads.submit(() -> this.here.execute(spec.withWaitTime(LONG), (lease) -> {
 				held.complete(true);

@@ -116,7 +116,7 @@ class StartedRunsTests {
 		};
 		if (threadForEachTask) {
 			SimpleAsyncTaskScheduler threads = new SimpleAsyncTaskScheduler();
-			threads.setVirtualThreads(Runtime.version().feature() >= 21);
+			threads.setVirtualThreads(true);
 			threads.setThreadNamePrefix("jobs-");
 			threads.setTaskDecorator(decorator);
 			threads.setErrorHandler(this.errors::add);

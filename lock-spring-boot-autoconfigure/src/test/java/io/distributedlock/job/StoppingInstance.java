@@ -15,14 +15,12 @@ import io.distributedlock.testsupport.Patience;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.autoconfigure.context.LifecycleAutoConfiguration;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
-import org.springframework.boot.task.SimpleAsyncTaskSchedulerBuilder;
 import org.springframework.boot.task.SimpleAsyncTaskSchedulerCustomizer;
 import org.springframework.boot.task.ThreadPoolTaskSchedulerCustomizer;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.concurrent.ConcurrentTaskScheduler;
-import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 
 /**
  * An application with a real scheduler, which fires the tasks for 06:00 at startup.
@@ -49,21 +47,12 @@ final class StoppingInstance {
 			case FOUR_THREADS -> set("spring.task.scheduling.pool.size=4");
 			case AWAITING -> set("spring.task.scheduling.shutdown.await-termination=true",
 					"spring.task.scheduling.shutdown.await-termination-period=" + timeout);
-			case VIRTUAL -> useVirtualThreads();
+			case VIRTUAL -> set("spring.threads.virtual.enabled=true");
 			case JDK_POOL -> useJdkPool();
 		}
 		this.context.register(Application.class);
 		this.context.refresh();
 		this.now = SimulatedDeployment.SIX;
-	}
-
-	private void useVirtualThreads() {
-		set("spring.threads.virtual.enabled=true");
-		if (Runtime.version().feature() < 21) {
-			// The same scheduler, with platform threads
-			this.context.registerBean(SimpleAsyncTaskScheduler.class,
-					() -> this.context.getBean(SimpleAsyncTaskSchedulerBuilder.class).build());
-		}
 	}
 
 	private void useJdkPool() {

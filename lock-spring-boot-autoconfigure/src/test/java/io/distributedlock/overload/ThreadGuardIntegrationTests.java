@@ -19,8 +19,6 @@ import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledForJreRange;
-import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -178,7 +176,6 @@ class ThreadGuardIntegrationTests {
 
 	@Test
 	@Tag("full")
-	@EnabledForJreRange(min = JRE.JAVA_21)
 	void virtualThreadsWaitWithoutALimit() {
 		assertNoneRefused("--spring.threads.virtual.enabled=true");
 	}

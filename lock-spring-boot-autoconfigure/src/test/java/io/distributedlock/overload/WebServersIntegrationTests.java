@@ -17,8 +17,6 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledForJreRange;
-import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -102,7 +100,6 @@ class WebServersIntegrationTests {
 	 * Spring Boot 3.5 does not limit the virtual threads of Jetty.
 	 */
 	@Test
-	@EnabledForJreRange(min = JRE.JAVA_21)
 	void virtualThreadsOfJettyAreProtectedIfTheyAreLimited() {
 		try (WebShop shop = new WebShop(Server.JETTY, WAIT_TIME, "--spring.threads.virtual.enabled=true");
 				Simulation holder = shop.locks().holdElsewhere("stock")) {

@@ -7,7 +7,6 @@ import java.util.Set;
 
 import io.distributedlock.benchmarks.contestant.Contestant;
 import io.distributedlock.benchmarks.redis.RedisServer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A measure in which contestants take turns: in each round each of them once, so that
@@ -83,20 +82,8 @@ abstract class InterleavedMeasure implements Measure {
 		return effort.rounds();
 	}
 
-	/**
-	 * Return why this cannot be measured here, or null if it can.
-	 */
-	@Nullable String obstacle() {
-		return null;
-	}
-
 	@Override
 	public final void run(Stage stage) throws InterruptedException {
-		String obstacle = obstacle();
-		if (obstacle != null) {
-			stage.note(this, obstacle);
-			return;
-		}
 		List<Contestant> present = this.contestants.stream().filter(stage.selected()).toList();
 		for (int round = 1; round <= rounds(stage.effort()); round++) {
 			for (Contestant contestant : present) {

@@ -3,7 +3,6 @@ package io.distributedlock.benchmarks.measure;
 import io.distributedlock.benchmarks.contestant.Contestant;
 import io.distributedlock.benchmarks.task.PairLoopResult;
 import io.distributedlock.benchmarks.task.ThreadKind;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Many threads of one JVM acquire and release locks, each a lock of its own, so nobody
@@ -41,12 +40,6 @@ final class OwnKeys extends InterleavedMeasure {
 	static OwnKeys virtualThreads(int threads) {
 		return new OwnKeys("own-keys-%d-virtual-threads".formatted(threads),
 				"%,d virtual threads, own keys".formatted(threads), threads, ThreadKind.VIRTUAL);
-	}
-
-	@Override
-	@Nullable String obstacle() {
-		return this.kind.isAvailable() ? null
-				: "Skipped: Java %d has no virtual threads".formatted(Runtime.version().feature());
 	}
 
 	@Override

@@ -14,7 +14,7 @@ public record StartWaiting(String prefix, int count) implements Task<Boolean> {
 
 	@Override
 	public Boolean run(Instance instance) {
-		instance.startWaiters().start(Keys.of(this.prefix, this.count), ThreadKind.lightest().factory());
+		instance.startWaiters().start(Keys.of(this.prefix, this.count), ThreadKind.VIRTUAL.factory());
 		return true;
 	}
 
