@@ -96,16 +96,13 @@ class WebServersIntegrationTests {
 		});
 	}
 
-	/**
-	 * Spring Boot 3.5 does not limit the virtual threads of Jetty.
-	 */
 	@Test
 	void virtualThreadsOfJettyAreProtectedIfTheyAreLimited() {
 		try (WebShop shop = new WebShop(Server.JETTY, WAIT_TIME, "--spring.threads.virtual.enabled=true");
 				Simulation holder = shop.locks().holdElsewhere("stock")) {
 			List<CompletableFuture<Integer>> calls = send(shop, "/store", (sent) -> sent == 150);
 			assertThat(calls).extracting(CompletableFuture::join).containsOnly(409);
-			assertThat(shop.refused() > 0).isEqualTo(!Server.isSpringBoot3());
+			assertThat(shop.refused()).isPositive();
 		}
 	}
 
