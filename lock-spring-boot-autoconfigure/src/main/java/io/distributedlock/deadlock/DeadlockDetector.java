@@ -213,7 +213,7 @@ final class DeadlockDetector {
 			.limit(MAX_WAITS)
 			.map((thread) -> thread.describe(wanted).thenAccept((wait) -> own.put(wait, thread)));
 		return LockTimer.SHARED.limit(Futures.allOf(replies), this.timeout.toNanos())
-			.handle((ignored, failure) -> Map.copyOf((failure != null) ? recover(failure, own) : own));
+			.handle((_, failure) -> Map.copyOf((failure != null) ? recover(failure, own) : own));
 	}
 
 	/**

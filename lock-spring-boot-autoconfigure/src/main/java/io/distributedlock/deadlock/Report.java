@@ -56,7 +56,7 @@ record Report(Set<String> wanted, List<Wait> waits, boolean suspects, Map<String
 					case "seen" -> seen.put(line.get(1), Long.parseLong(line.get(2)));
 					case "wanted" -> wanted.add(line.get(1));
 					case "wait" -> waits.add(readWait(note.author(), line));
-					case "hold" -> waits.get(waits.size() - 1).holds().add(readHold(line));
+					case "hold" -> waits.getLast().holds().add(readHold(line));
 					default -> {
 						// Ignore unknown lines, which a later version may have written
 					}
@@ -64,7 +64,7 @@ record Report(Set<String> wanted, List<Wait> waits, boolean suspects, Map<String
 			}
 			return new Report(wanted, waits, suspects, seen);
 		}
-		catch (NumberFormatException | IndexOutOfBoundsException ex) {
+		catch (NumberFormatException | IndexOutOfBoundsException _) {
 			return EMPTY;
 		}
 	}

@@ -95,7 +95,7 @@ final class WaitGraph {
 			if (beyond.isEmpty()) {
 				return ahead;
 			}
-			member = beyond.get(beyond.size() - 1);
+			member = beyond.getLast();
 		}
 	}
 

@@ -47,7 +47,7 @@ final class FreeLocks {
 				FutureWaits.awaitEnd(request, deadline - this.services.clock().nanoTime());
 			}
 		}
-		catch (InterruptedException ex) {
+		catch (InterruptedException _) {
 			Thread.currentThread().interrupt();
 			requests.values().forEach(this.waits::withdraw);
 			return List.of();

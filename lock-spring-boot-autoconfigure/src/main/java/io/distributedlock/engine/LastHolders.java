@@ -55,7 +55,7 @@ final class LastHolders {
 				awaited = findAwaited();
 			}
 		}
-		catch (InterruptedException ex) {
+		catch (InterruptedException _) {
 			Thread.currentThread().interrupt();
 		}
 	}

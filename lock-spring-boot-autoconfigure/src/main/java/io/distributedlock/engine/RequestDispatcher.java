@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.Future.State;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
@@ -176,7 +177,7 @@ final class RequestDispatcher {
 		CompletionStage<AcquireReply> call = this.services.store()
 			.acquire(contender.latestRequest(), contender.queueKey().waits());
 		CompletableFuture<AcquireReply> future = call.toCompletableFuture();
-		if (future.isDone() && !future.isCompletedExceptionally()) {
+		if (future.state() == State.SUCCESS) {
 			requestEnded(contender, FutureWaits.join(future), null, sentAt, hinted);
 			return;
 		}
@@ -265,17 +266,15 @@ final class RequestDispatcher {
 			this.services.health().replied();
 			this.backlog.ended(contender.number());
 		}
-		if (reply instanceof AcquireReply.Granted granted) {
-			if (contender.hasMissedItsHint()) {
-				this.services.store().verifyListening();
+		switch (reply) {
+			case AcquireReply.Granted granted -> {
+				if (contender.hasMissedItsHint()) {
+					this.services.store().verifyListening();
+				}
+				grantReceived(contender, granted.fencingToken(), sentAt);
 			}
-			grantReceived(contender, granted.fencingToken(), sentAt);
-		}
-		else if (reply instanceof AcquireReply.Busy busy) {
-			busyReceived(contender, busy, sentAt);
-		}
-		else if (reply instanceof AcquireReply.Failed failed) {
-			failureReceived(contender, failed.failure(), sentAt);
+			case AcquireReply.Busy busy -> busyReceived(contender, busy, sentAt);
+			case AcquireReply.Failed failed -> failureReceived(contender, failed.failure(), sentAt);
 		}
 	}
 

@@ -193,7 +193,7 @@ final class StoreHealth {
 		}
 		CompletionStage<Void> reply = this.timer.limit(this.trial.get().toCompletableFuture().copy(),
 				Math.max(CALM, this.responseTimeout));
-		reply.whenComplete((ignored, failure) -> {
+		reply.whenComplete((_, failure) -> {
 			if (failure == null) {
 				end(current);
 			}

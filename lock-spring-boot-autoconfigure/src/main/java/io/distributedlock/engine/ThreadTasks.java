@@ -94,8 +94,8 @@ public final class ThreadTasks {
 	static void trim() {
 		ThreadTasks tasks = OF_THREAD.get();
 		List<Entry> entries = (tasks != null) ? tasks.entries : List.of();
-		while (!entries.isEmpty() && !entries.get(entries.size() - 1).handle().isAttached()) {
-			entries.remove(entries.size() - 1);
+		while (!entries.isEmpty() && !entries.getLast().handle().isAttached()) {
+			entries.removeLast();
 		}
 	}
 

@@ -114,7 +114,7 @@ final class LockHealthCheck {
 				details.put("warnings", known.warnings());
 			}
 		}
-		catch (ExecutionException | TimeoutException ex) {
+		catch (ExecutionException | TimeoutException _) {
 			// Missing details are no reason to be down
 			details.put("warnings", List.of("The state of the servers is not known."));
 		}

@@ -78,7 +78,7 @@ final class LockKeyAotProcessor implements BeanRegistrationAotProcessor {
 			check.check(new SpelExpressionParser().parseRaw(key).getAST(), true);
 			return Optional.of(check);
 		}
-		catch (InvalidLockDefinitionException | ParseException ex) {
+		catch (InvalidLockDefinitionException | ParseException _) {
 			// The application reports this in more detail at startup
 			return Optional.empty();
 		}

@@ -110,7 +110,7 @@ public final class FutureWaits {
 				try {
 					awaitEnd(future);
 				}
-				catch (InterruptedException ex) {
+				catch (InterruptedException _) {
 					interrupted = true;
 				}
 			}
@@ -131,7 +131,7 @@ public final class FutureWaits {
 		try {
 			get(future);
 		}
-		catch (ExecutionException | CancellationException ex) {
+		catch (ExecutionException | CancellationException _) {
 			// The caller reads the outcome from the future
 		}
 	}
@@ -148,10 +148,10 @@ public final class FutureWaits {
 			get(future, Math.max(nanos, 0));
 			return true;
 		}
-		catch (ExecutionException | CancellationException ex) {
+		catch (ExecutionException | CancellationException _) {
 			return true;
 		}
-		catch (TimeoutException ex) {
+		catch (TimeoutException _) {
 			return false;
 		}
 	}

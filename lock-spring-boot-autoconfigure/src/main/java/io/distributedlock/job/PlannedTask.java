@@ -87,7 +87,7 @@ class PlannedTask {
 	}
 
 	final void execute(Firing firing) {
-		try (Firing.Scope ignored = firing.enter()) {
+		try (Firing.Scope _ = firing.enter()) {
 			this.code.task().run();
 		}
 	}

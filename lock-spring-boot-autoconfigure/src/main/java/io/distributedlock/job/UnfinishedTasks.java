@@ -108,7 +108,7 @@ public final class UnfinishedTasks {
 				TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
 			}
 		}
-		catch (InterruptedException ex) {
+		catch (InterruptedException _) {
 			Thread.currentThread().interrupt();
 		}
 		this.retries.forEach(OutageRetry::stopNow);

@@ -98,7 +98,7 @@ final class ServerThreads {
 				this.probes.remove(now);
 			});
 		}
-		catch (RejectedExecutionException ex) {
+		catch (RejectedExecutionException _) {
 			// Do without this probe: the server is stopping, or its queue is bounded,
 			// which also bounds the delay
 			this.probes.remove(now);

@@ -66,7 +66,7 @@ final class ClusterSlots {
 		List<CompletableFuture<List<T>>> replies = slots.stream()
 			.map((inSlot) -> LockTimer.SHARED.limit(send.apply(inSlot).toCompletableFuture().copy(), patience))
 			.toList();
-		return Futures.allOf(replies.stream()).handle((ignored, failure) -> {
+		return Futures.allOf(replies.stream()).handle((_, failure) -> {
 			if (failure != null && replies.stream().allMatch(CompletableFuture::isCompletedExceptionally)) {
 				throw translate(failure);
 			}

@@ -91,7 +91,7 @@ final class HintCheck {
 			this.checkedAt = now;
 			// Ping before publishing. On a connection that has just come back, the ping
 			// follows the SUBSCRIBE, so the script counts that subscription.
-			this.hints.ping().thenCompose((ignored) -> this.heard.get()).thenAccept(this::checked);
+			this.hints.ping().thenCompose((_) -> this.heard.get()).thenAccept(this::checked);
 		}
 	}
 

@@ -212,7 +212,7 @@ final class HikariConnections implements ConnectionPool {
 				}
 			}
 		}
-		catch (InterruptedException ex) {
+		catch (InterruptedException _) {
 			Thread.currentThread().interrupt();
 		}
 		this.beginning.put(Thread.currentThread(), begin);

@@ -55,7 +55,7 @@ final class ManagerLookup extends TransactionAspectSupport {
 		try {
 			return determineTransactionManager(attribute, targetClass);
 		}
-		catch (BeansException ex) {
+		catch (BeansException _) {
 			// Spring reports a missing manager itself, when the call reaches its advice
 			return null;
 		}

@@ -73,7 +73,7 @@ final class FixedText {
 	 * Return the text of a chain such as {@code 'order:'.concat(#id).toLowerCase()}.
 	 */
 	private String ofSteps(List<SpelNode> steps) {
-		SpelNode last = steps.get(steps.size() - 1);
+		SpelNode last = steps.getLast();
 		List<SpelNode> before = steps.subList(0, steps.size() - 1);
 		if (before.isEmpty()) {
 			return of(last);
@@ -85,7 +85,7 @@ final class FixedText {
 			return ofOther(steps);
 		}
 		List<String> arguments = KeyCheck.children(call).stream().map(this::of).toList();
-		if (before.get(before.size() - 1) instanceof TypeReference && !arguments.isEmpty()) {
+		if (before.getLast() instanceof TypeReference && !arguments.isEmpty()) {
 			List<String> rest = arguments.subList(1, arguments.size());
 			return switch (call.getName()) {
 				case "format" -> fill(arguments.get(0), rest);

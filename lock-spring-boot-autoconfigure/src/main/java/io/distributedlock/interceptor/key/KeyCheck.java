@@ -490,7 +490,7 @@ public final class KeyCheck {
 		try {
 			return this.typeLocator.findType(node.getChild(0).toStringAST());
 		}
-		catch (EvaluationException ex) {
+		catch (EvaluationException _) {
 			// An unknown type is not refused, because it may be primitive, or in a branch
 			// that is never evaluated
 			return null;

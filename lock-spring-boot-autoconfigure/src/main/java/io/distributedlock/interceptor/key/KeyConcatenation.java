@@ -61,31 +61,18 @@ final class KeyConcatenation extends SpelNodeImpl {
 	private static SpelNodeImpl copy(SpelNodeImpl node, SpelNodeImpl[] children) {
 		int start = node.getStartPosition();
 		int end = node.getEndPosition();
-		if (node instanceof CompoundExpression) {
-			return new CompoundExpression(start, end, children);
-		}
-		if (node instanceof MethodReference method) {
-			return new MethodReference(method.isNullSafe(), method.getName(), start, end, children);
-		}
-		if (node instanceof Projection projection) {
-			return new Projection(projection.isNullSafe(), start, end, children[0]);
-		}
-		if (node instanceof Indexer indexer) {
-			return new Indexer(indexer.isNullSafe(), start, end, children[0]);
-		}
-		if (node instanceof Ternary) {
-			return new Ternary(start, end, children);
-		}
-		if (node instanceof Elvis) {
-			return new Elvis(start, end, children);
-		}
-		if (node instanceof InlineList) {
-			return new InlineList(start, end, children);
-		}
-		if (node instanceof InlineMap) {
-			return new InlineMap(start, end, children);
-		}
-		return node;
+		return switch (node) {
+			case CompoundExpression _ -> new CompoundExpression(start, end, children);
+			case MethodReference method ->
+				new MethodReference(method.isNullSafe(), method.getName(), start, end, children);
+			case Projection projection -> new Projection(projection.isNullSafe(), start, end, children[0]);
+			case Indexer indexer -> new Indexer(indexer.isNullSafe(), start, end, children[0]);
+			case Ternary _ -> new Ternary(start, end, children);
+			case Elvis _ -> new Elvis(start, end, children);
+			case InlineList _ -> new InlineList(start, end, children);
+			case InlineMap _ -> new InlineMap(start, end, children);
+			default -> node;
+		};
 	}
 
 	@Override

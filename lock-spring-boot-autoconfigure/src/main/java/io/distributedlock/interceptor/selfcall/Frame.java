@@ -254,15 +254,15 @@ final class Frame {
 	private Value pop(int size) {
 		Value value = ValueConstants.UNKNOWN;
 		for (int i = 0; i < size; i++) {
-			value = this.stack.remove(this.stack.size() - 1);
+			value = this.stack.removeLast();
 		}
 		return value;
 	}
 
 	private List<Value> pop(List<Type> types) {
 		List<Value> values = new ArrayList<>();
-		for (int i = types.size() - 1; i >= 0; i--) {
-			values.add(0, pop(types.get(i).getSize()));
+		for (Type type : types.reversed()) {
+			values.addFirst(pop(type.getSize()));
 		}
 		return values;
 	}

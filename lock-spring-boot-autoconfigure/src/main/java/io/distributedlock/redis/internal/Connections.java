@@ -68,7 +68,7 @@ public final class Connections {
 		catch (ExecutionException | TimeoutException ex) {
 			logger.debug("A connection was not closed in time", ex);
 		}
-		catch (InterruptedException ex) {
+		catch (InterruptedException _) {
 			Thread.currentThread().interrupt();
 		}
 	}
@@ -97,7 +97,7 @@ public final class Connections {
 				.formatted((ex instanceof TimeoutException) ? "Lettuce took more than " + limit.toMillis() + " ms"
 						: Futures.clause(Futures.unwrapAll(ex))));
 		}
-		catch (InterruptedException ex) {
+		catch (InterruptedException _) {
 			thread.interrupt();
 			Thread.currentThread().interrupt();
 		}

@@ -3,6 +3,7 @@ package io.distributedlock.redis.internal;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future.State;
 import java.util.function.Supplier;
 
 import io.distributedlock.InternalApi;
@@ -84,7 +85,7 @@ public final class FixedPubSubNodes implements PubSubNodes {
 				this.closed = true;
 				current = this.connection;
 			}
-			if (current != null && current.isDone() && !current.isCompletedExceptionally()) {
+			if (current != null && current.state() == State.SUCCESS) {
 				Connections.closeFully(FutureWaits.join(current));
 			}
 			else if (current != null) {

@@ -109,7 +109,7 @@ final class NodeSubscriptions {
 	 * holds. Lettuce tries only once, and only logs a refusal, such as {@code BUSY}.
 	 */
 	private void confirm(StatefulRedisPubSubConnection<String, String> connection) {
-		connection.async().subscribe(this.channel).whenComplete((ignored, failure) -> {
+		connection.async().subscribe(this.channel).whenComplete((_, failure) -> {
 			if (failure == null) {
 				this.onSubscribed.run();
 			}

@@ -203,17 +203,15 @@ final class Node {
 		}
 		CompletionStage<StatefulRedisConnection<byte[], byte[]>> attempt = this.client
 			.connectAsync(ByteArrayCodec.INSTANCE, uri());
-		attempt.thenCompose(
-				(connected) -> Futures.attempt(() -> checkServer(connected)).whenComplete((ignored, failure) -> {
-					if (failure != null) {
-						Connections.close(connected);
-					}
-				}))
-			.whenComplete((ignored, failure) -> {
-				if (failure != null) {
-					connectFailed(failure);
-				}
-			});
+		attempt.thenCompose((connected) -> Futures.attempt(() -> checkServer(connected)).whenComplete((_, failure) -> {
+			if (failure != null) {
+				Connections.close(connected);
+			}
+		})).whenComplete((_, failure) -> {
+			if (failure != null) {
+				connectFailed(failure);
+			}
+		});
 	}
 
 	/**
@@ -228,7 +226,7 @@ final class Node {
 		CompletionStage<Description> described = describe(connected);
 		described.thenAccept((server) -> warnIfUnsupported(tried, server));
 		CompletionStage<Description> checked = LockTimer.SHARED.limit(
-				loaded.thenCompose((ignored) -> independent).thenCompose((ignored) -> described).toCompletableFuture(),
+				loaded.thenCompose((_) -> independent).thenCompose((_) -> described).toCompletableFuture(),
 				this.quorum.times().handshake(this.nodeSettings).toNanos());
 		return checked.thenAccept((server) -> admit(connected, server.info(), server.ioThread()));
 	}
@@ -284,7 +282,7 @@ final class Node {
 	 * hide until one of them fails.
 	 */
 	private void warnIfUnsupported(CompletionStage<?> script, Description server) {
-		script.whenComplete((ignored, failure) -> {
+		script.whenComplete((_, failure) -> {
 			if (failure != null && RedisErrors.isUnsupportedInScript(failure) && this.warnings.isFirst("scripts")) {
 				logger.warn("Redlock node %s cannot keep locks: %s".formatted(address(),
 						RedisErrors.withVersion(RedisErrors.translate(failure), server.info()).getMessage()));
@@ -398,7 +396,7 @@ final class Node {
 		CompletionStage<Void> read = readClock(current);
 		// Only now, because a request that was never sent would block all further ones
 		this.heartbeatAskedAt = askedAt;
-		read.whenComplete((ignored, failure) -> {
+		read.whenComplete((_, failure) -> {
 			// An error reply also shows that the node is alive
 			boolean replied = failure == null || Futures.unwrap(failure) instanceof RedisCommandExecutionException;
 			if (replied && current.equals(this.connection)) {
@@ -481,7 +479,7 @@ final class Node {
 				due.add(removal);
 			}
 		}
-		due.forEach((removal) -> current.run(removal.leftover().laterRemoval()).whenComplete((ignored, failure) -> {
+		due.forEach((removal) -> current.run(removal.leftover().laterRemoval()).whenComplete((_, failure) -> {
 			if (failure != null) {
 				plan(removal);
 			}

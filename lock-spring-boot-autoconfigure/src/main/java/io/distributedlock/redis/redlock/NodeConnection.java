@@ -191,7 +191,7 @@ final class NodeConnection {
 	 * @return 1 if the owner held the lock, otherwise 0
 	 */
 	CompletionStage<Long> remove(Leftover leftover) {
-		return run(leftover.removal(), leftover.sender()).whenComplete((ignored, failure) -> {
+		return run(leftover.removal(), leftover.sender()).whenComplete((_, failure) -> {
 			if (failure != null) {
 				this.node.removeLater(leftover);
 			}

@@ -169,14 +169,14 @@ final class Quorum {
 			.map((node) -> node.firstAttempt().toCompletableFuture())
 			.toList();
 		CompletionStage<Void> all = Futures.allOf(attempts.stream());
-		all.whenComplete((ignored, failure) -> endStart(attempts));
+		all.whenComplete((_, failure) -> endStart(attempts));
 		return this.started;
 	}
 
 	private void endStart(List<CompletableFuture<Void>> attempts) {
 		InvalidLockStoreException invalid = attempts.stream()
 			.filter(CompletableFuture::isCompletedExceptionally)
-			.map((attempt) -> FutureWaits.join(attempt.handle((ignored, failure) -> failure)))
+			.map((attempt) -> FutureWaits.join(attempt.handle((_, failure) -> failure)))
 			.map(Futures::unwrap)
 			.filter(InvalidLockStoreException.class::isInstance)
 			.map(InvalidLockStoreException.class::cast)
@@ -444,7 +444,7 @@ final class Quorum {
 		catch (TimeoutException | ExecutionException ex) {
 			logger.debug("Not all Redlock nodes were closed properly", ex);
 		}
-		catch (InterruptedException ex) {
+		catch (InterruptedException _) {
 			Thread.currentThread().interrupt();
 		}
 		this.resources.shutdown(0, STOP_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)

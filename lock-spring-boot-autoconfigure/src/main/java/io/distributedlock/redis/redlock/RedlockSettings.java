@@ -43,11 +43,11 @@ public record RedlockSettings(String keyPrefix, @Nullable Duration nodeTimeout, 
 	public RedlockSettings {
 		Assert.isTrue(RedisKeys.isValidPrefix(keyPrefix),
 				"'keyPrefix' must not be empty and must not contain braces, white space or control characters");
-		Assert.isTrue(nodeTimeout == null || isPositive(nodeTimeout), "'nodeTimeout' must be positive");
-		Assert.isTrue(isPositive(connectTimeout), "'connectTimeout' must be positive");
+		Assert.isTrue(nodeTimeout == null || nodeTimeout.isPositive(), "'nodeTimeout' must be positive");
+		Assert.isTrue(connectTimeout.isPositive(), "'connectTimeout' must be positive");
 		Assert.isTrue(maxTtl.compareTo(LockSpec.MIN_TTL) >= 0, "'maxTtl' must not be less than the least ttl");
-		Assert.isTrue(isPositive(fenceTtl), "'fenceTtl' must be positive");
-		Assert.isTrue(isPositive(maxClockSkew), "'maxClockSkew' must be positive");
+		Assert.isTrue(fenceTtl.isPositive(), "'fenceTtl' must be positive");
+		Assert.isTrue(maxClockSkew.isPositive(), "'maxClockSkew' must be positive");
 	}
 
 	/**
@@ -64,10 +64,6 @@ public record RedlockSettings(String keyPrefix, @Nullable Duration nodeTimeout, 
 	 */
 	Duration connectTimeout(NodeSettings node) {
 		return (node.connectTimeout() != null) ? node.connectTimeout() : this.connectTimeout;
-	}
-
-	private static boolean isPositive(Duration duration) {
-		return !duration.isNegative() && !duration.isZero();
 	}
 
 }

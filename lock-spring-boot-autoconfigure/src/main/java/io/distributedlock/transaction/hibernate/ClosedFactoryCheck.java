@@ -82,7 +82,7 @@ public final class ClosedFactoryCheck {
 					? factory.unwrap(SessionFactory.class) : null;
 			return target instanceof SessionFactory sessions && sessions.isClosed();
 		}
-		catch (RuntimeException ex) {
+		catch (RuntimeException _) {
 			// Other providers refuse that type, each with its own exception
 			return false;
 		}

@@ -113,7 +113,7 @@ public final class HibernateLinkage {
 				lookup.findVirtual(owner, name, type);
 			}
 		}
-		catch (IllegalAccessException ex) {
+		catch (IllegalAccessException _) {
 			lookup.findStatic(owner, name, type);
 		}
 	}

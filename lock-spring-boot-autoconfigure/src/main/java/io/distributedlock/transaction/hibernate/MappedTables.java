@@ -109,7 +109,7 @@ final class MappedTables {
 			read.run();
 			return true;
 		}
-		catch (SQLGrammarException ex) {
+		catch (SQLGrammarException _) {
 			return false;
 		}
 	}

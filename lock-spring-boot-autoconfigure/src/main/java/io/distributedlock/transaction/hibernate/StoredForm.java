@@ -152,7 +152,7 @@ final class StoredForm {
 			return one.strip().matches("(?s)[{\\[].*")
 					&& parser.parseList("[" + one + "]").equals(parser.parseList("[" + other + "]"));
 		}
-		catch (IllegalArgumentException ex) {
+		catch (IllegalArgumentException _) {
 			return false;
 		}
 	}
@@ -162,29 +162,19 @@ final class StoredForm {
 	 */
 	@SuppressWarnings("JavaUtilDate")
 	private static @Nullable BigDecimal decimal(@Nullable Object value) {
-		if (value instanceof Number number) {
-			return Double.isFinite(number.doubleValue()) ? new BigDecimal(number.toString()) : null;
-		}
-		if (value instanceof TemporalAccessor time && time.isSupported(ChronoField.INSTANT_SECONDS)) {
-			return decimal(Duration.ofSeconds(time.getLong(ChronoField.INSTANT_SECONDS),
-					time.getLong(ChronoField.NANO_OF_SECOND)));
-		}
-		if (value instanceof Duration time) {
-			return BigDecimal.valueOf(time.getSeconds()).add(BigDecimal.valueOf(time.getNano(), NANOS));
-		}
-		if (value instanceof LocalDateTime time) {
-			return decimal(time.toInstant(ZoneOffset.UTC));
-		}
-		if (value instanceof LocalTime time) {
-			return decimal(time.atDate(LocalDate.EPOCH));
-		}
-		if (value instanceof OffsetTime time) {
-			return decimal(time.withOffsetSameInstant(ZoneOffset.UTC).toLocalTime());
-		}
-		if (value instanceof Date time) {
-			return (time instanceof Timestamp) ? decimal(time.toInstant()) : BigDecimal.valueOf(time.getTime(), 3);
-		}
-		return (value instanceof Calendar time) ? decimal(time.toInstant()) : null;
+		return switch (value) {
+			case Number number -> Double.isFinite(number.doubleValue()) ? new BigDecimal(number.toString()) : null;
+			case TemporalAccessor time when time.isSupported(ChronoField.INSTANT_SECONDS) -> decimal(Duration
+				.ofSeconds(time.getLong(ChronoField.INSTANT_SECONDS), time.getLong(ChronoField.NANO_OF_SECOND)));
+			case Duration time -> BigDecimal.valueOf(time.getSeconds()).add(BigDecimal.valueOf(time.getNano(), NANOS));
+			case LocalDateTime time -> decimal(time.toInstant(ZoneOffset.UTC));
+			case LocalTime time -> decimal(time.atDate(LocalDate.EPOCH));
+			case OffsetTime time -> decimal(time.withOffsetSameInstant(ZoneOffset.UTC).toLocalTime());
+			case Timestamp time -> decimal(time.toInstant());
+			case Date time -> BigDecimal.valueOf(time.getTime(), 3);
+			case Calendar time -> decimal(time.toInstant());
+			case null, default -> null;
+		};
 	}
 
 	private Column column(SelectableMapping mapping) {
