@@ -124,7 +124,8 @@ private suspend fun <T> runUntilLost(
 				lost.await()
 				lease.ensureHeld()
 			}
-		action(lease).also { watch.cancel() }
+		// Without the argument, the call would not link with coroutines before 1.11
+		action(lease).also { watch.cancel(null) }
 	}
 
 private fun release(

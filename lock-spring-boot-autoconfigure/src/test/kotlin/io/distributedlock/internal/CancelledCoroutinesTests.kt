@@ -11,6 +11,7 @@ import io.distributedlock.engine.LockTemplate
 import io.distributedlock.kotlin.executeAndAwait
 import io.distributedlock.kotlin.withLock
 import io.distributedlock.testsupport.Patience.await
+import io.distributedlock.testsupport.runBlocking
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CopyableThreadContextElement
 import kotlinx.coroutines.CoroutineScope
@@ -35,7 +36,6 @@ import kotlinx.coroutines.flow.flowOn
 import kotlinx.coroutines.flow.toList
 import kotlinx.coroutines.job
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
@@ -222,7 +222,7 @@ class CancelledCoroutinesTests {
 			val work = coroutines.watchFlow(flow<Unit> { write() }) as Flow<*>
 			val call = launch { work.collect() }
 			begun.await()
-			call.cancel()
+			call.cancel(null)
 			val released = CompletableFuture<Unit>()
 			coroutines.outlast { released.apply { complete(Unit) } }
 			released.get(20, TimeUnit.SECONDS)
@@ -235,7 +235,7 @@ class CancelledCoroutinesTests {
 		runBlocking<Unit> {
 			val click = launch { withContext(NonCancellable) { wallet.depositOnce { write() } } }
 			begun.await()
-			click.cancel()
+			click.cancel(null)
 			gate.complete(Unit)
 			click.join()
 			assertThat(runCatching { wallet.depositOnce { } }.exceptionOrNull())
@@ -246,7 +246,7 @@ class CancelledCoroutinesTests {
 	fun blockDoesNotWaitForTheChildrenOfItsCaller() =
 		runBlocking<Unit> {
 			val sibling = locks.executeAndAwait(lock) { CoroutineScope(currentCoroutineContext()).launch { suspendForever() } }
-			sibling.cancel()
+			sibling.cancel(null)
 			assertThat(locks.inspect(lock).held()).isFalse()
 		}
 

@@ -4,6 +4,7 @@ import io.distributedlock.LockLease
 import io.distributedlock.ScheduledLock
 import io.distributedlock.memory.MemoryLockStore
 import io.distributedlock.testsupport.OwnLog
+import io.distributedlock.testsupport.runBlocking
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
@@ -11,7 +12,6 @@ import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.ReactorContext
-import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.awaitility.Awaitility.await
 import org.junit.jupiter.api.Tag

@@ -7,8 +7,8 @@ import io.distributedlock.engine.LockSettings
 import io.distributedlock.engine.LockTemplate
 import io.distributedlock.memory.MemoryLockStore
 import io.distributedlock.testsupport.OwnLog
+import io.distributedlock.testsupport.runBlocking
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
 import org.assertj.core.api.Assertions.assertThatThrownBy

@@ -7,10 +7,10 @@ import io.distributedlock.testsupport.Patience.await
 import io.distributedlock.testsupport.RedisServerProcess
 import io.distributedlock.testsupport.RedisServerTest
 import io.distributedlock.testsupport.SharedRedis
+import io.distributedlock.testsupport.runBlocking
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test

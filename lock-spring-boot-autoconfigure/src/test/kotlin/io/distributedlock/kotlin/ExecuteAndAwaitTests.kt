@@ -12,6 +12,7 @@ import io.distributedlock.engine.LockTemplate
 import io.distributedlock.memory.MemoryLockStore
 import io.distributedlock.testsupport.OwnLog
 import io.distributedlock.testsupport.Patience.await
+import io.distributedlock.testsupport.runBlocking
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineName
 import kotlinx.coroutines.CoroutineStart.UNDISPATCHED
@@ -21,11 +22,11 @@ import kotlinx.coroutines.cancel
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.AfterEach
+import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.Timeout
 import java.io.IOException
@@ -35,6 +36,7 @@ import java.util.concurrent.CompletionStage
 
 /** Tests for [executeAndAwait]. `runBlocking` has one thread, so a call that blocked it would hang its test. */
 @Timeout(60)
+@Tag("internals")
 class ExecuteAndAwaitTests {
 	private val locks = LockTemplate(MemoryLockStore(), LockSettings.defaults()).apply { start() }
 
@@ -135,7 +137,7 @@ class ExecuteAndAwaitTests {
 		runBlocking {
 			val caller = launch(start = UNDISPATCHED) { acquiring { grant }.executeAndAwait(lock) { error("The block ran") } }
 			grant.complete(locks.acquireAsync(lock.withMinHold(Duration.ofHours(1))).join())
-			caller.cancel()
+			caller.cancel(null)
 		}
 		await().until { !isHeld() }
 	}
@@ -155,7 +157,7 @@ class ExecuteAndAwaitTests {
 					}
 				}
 			val lease = begun.await()
-			caller.cancel()
+			caller.cancel(null)
 			yield()
 			val heldAfterCancellation = lease.isHeld
 			end.complete(Unit)
@@ -172,7 +174,7 @@ class ExecuteAndAwaitTests {
 		var result: String? = null
 		runBlocking {
 			val caller = launch(start = UNDISPATCHED) { result = slow.executeAndAwait(lock) { "paid" } }
-			caller.cancel()
+			caller.cancel(null)
 			yield()
 			assertThat(result).isNull()
 			reply.complete(ReleaseOutcome.RELEASED)

@@ -5,13 +5,13 @@ import io.distributedlock.LockSpec
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration
 import io.distributedlock.kotlin.executeAndAwait
 import io.distributedlock.kotlin.withLock
+import io.distributedlock.testsupport.runBlocking
 import io.distributedlock.transaction.ReactiveTransactionScopesTests.RecordingTransactions
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.mono
-import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
@@ -101,7 +101,7 @@ class CoroutineTransactionsTests {
 		runBlocking {
 			val caller = launch { locks.executeAndAwait(lock) { withContext(NonCancellable) { reactive.executeAndAwait { } } } }
 			committing.await()
-			caller.cancel()
+			caller.cancel(null)
 			yield()
 			val heldDuringCommit = isHeld()
 			committed.complete(emptyList())

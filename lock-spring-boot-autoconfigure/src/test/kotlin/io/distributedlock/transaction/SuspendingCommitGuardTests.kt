@@ -5,11 +5,11 @@ import io.distributedlock.LockLease
 import io.distributedlock.LockLostException
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration
 import io.distributedlock.engine.LockTemplate
+import io.distributedlock.testsupport.runBlocking
 import io.distributedlock.transaction.ReactiveTransactionScopesTests.RecordingTransactions
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.flow.collect
 import kotlinx.coroutines.flow.flow
-import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.assertj.core.api.Assertions.assertThatExceptionOfType
 import org.junit.jupiter.api.Timeout

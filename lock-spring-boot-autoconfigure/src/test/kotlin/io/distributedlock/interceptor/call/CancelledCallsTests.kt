@@ -12,6 +12,7 @@ import io.distributedlock.internal.LockTimer
 import io.distributedlock.kotlin.executeAndAwait
 import io.distributedlock.memory.MemoryLockStore
 import io.distributedlock.testsupport.Patience.await
+import io.distributedlock.testsupport.runBlocking
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
@@ -21,7 +22,6 @@ import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.AfterEach

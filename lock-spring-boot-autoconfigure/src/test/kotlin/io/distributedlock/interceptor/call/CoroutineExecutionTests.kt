@@ -10,6 +10,7 @@ import io.distributedlock.LockStoreException
 import io.distributedlock.OnContention
 import io.distributedlock.OnStoreFailure
 import io.distributedlock.testsupport.Oracle
+import io.distributedlock.testsupport.runBlocking
 import kotlinx.coroutines.CancellationException
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineName
@@ -25,7 +26,6 @@ import kotlinx.coroutines.flow.first
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.toList
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.assertj.core.api.Assertions.assertThatThrownBy
 import org.awaitility.Awaitility.await
@@ -107,7 +107,7 @@ class CoroutineExecutionTests {
 		val held = instances.holdThere("1")
 		val waiting = launch(Dispatchers.Default) { orders.pay("1", work) }
 		delay(50)
-		waiting.cancel()
+		waiting.cancel(null)
 		waiting.join()
 		held.close()
 		instances.awaitFree("1")
@@ -119,7 +119,7 @@ class CoroutineExecutionTests {
 		val running = launch(Dispatchers.Default) { orders.pay("1", work) }
 		awaitRunning()
 		instances.assertHeld("1")
-		running.cancel()
+		running.cancel(null)
 		running.join()
 		instances.awaitFree("1")
 		await().pollInterval(Duration.ofMillis(1)).untilAsserted { assertThat(target.cancelled).hasValue(1) }
@@ -132,7 +132,7 @@ class CoroutineExecutionTests {
 			for (spin in 0..i * 20) {
 				Thread.onSpinWait()
 			}
-			job.cancel()
+			job.cancel(null)
 		}
 		instances.awaitFree("1")
 	}
@@ -158,7 +158,7 @@ class CoroutineExecutionTests {
 				}
 			}
 			(1..20).map { async { orders.observed("1", oracle) } }.awaitAll()
-			other.cancel()
+			other.cancel(null)
 		}
 		assertThat(oracle.entries()).isEqualTo(20)
 		assertThat(oracle.maxHolders()).isEqualTo(1)

@@ -2,12 +2,12 @@ package io.distributedlock.interceptor.call
 
 import io.distributedlock.DistributedLock
 import io.distributedlock.DuplicateCallException
+import io.distributedlock.testsupport.runBlocking
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.assertj.core.api.Assertions.assertThatThrownBy
 import org.junit.jupiter.api.AfterEach

@@ -25,7 +25,7 @@ import org.springframework.context.annotation.Fallback;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for the first version of ShedLock that lets Spring choose among its providers.
+ * Tests for ShedLock after 7.2.0, which lets Spring choose among its providers.
  */
 @Tag("full")
 @ExtendWith(OutputCaptureExtension.class)
