@@ -5,8 +5,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.transaction.IllegalTransactionStateException;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
  * Adds the tests for drivers that tell whether the listener has used its connection.
@@ -35,6 +39,34 @@ abstract class AbstractListenerWritesOnServerTests extends ListenerWritesIntegra
 			assertThat(stored()).isEqualTo(3);
 		});
 		assertThat(output).contains("Wallets.watched has joined a transaction that has already completed");
+	}
+
+	@Test
+	void lockInAnOldSnapshotIsRefusedInACallback() {
+		assertThatExceptionOfType(IllegalTransactionStateException.class)
+			.isThrownBy(() -> inCallback(() -> inSnapshot(() -> {
+				this.nextHolder.update("update wallet set credits = 10");
+				this.wallets.joined(this::credit);
+			})));
+		assertThat(stored()).isEqualTo(10);
+	}
+
+	@Test
+	void lockInASnapshotIsNotRefusedInTheCallbackOfAListener() {
+		afterCommit(() -> inCallback(() -> inSnapshot(() -> this.wallets.joined(this::credit))));
+		assertThat(stored()).isOne();
+	}
+
+	/**
+	 * Run code in a new transaction that has already read.
+	 */
+	private void inSnapshot(Runnable code) {
+		TransactionTemplate repeatable = newTransaction();
+		repeatable.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+		repeatable.executeWithoutResult((_) -> {
+			credits();
+			code.run();
+		});
 	}
 
 }

@@ -29,6 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.mybatis.spring.SqlSessionTemplate;
 import org.mybatis.spring.transaction.SpringManagedTransactionFactory;
 
@@ -68,7 +70,7 @@ class ListenerWritesIntegrationTests {
 
 	private DatabaseServer server;
 
-	private JdbcTemplate nextHolder;
+	JdbcTemplate nextHolder;
 
 	Wallets wallets;
 
@@ -142,6 +144,31 @@ class ListenerWritesIntegrationTests {
 			});
 		}
 		assertThat(seen).containsExactly(1, 2, 3, 4);
+	}
+
+	@ParameterizedTest
+	@ValueSource(ints = { 2, 3, 6 })
+	void writeIsCommittedBeforeTheReleaseAtTheEndOfAChainOfEvents(int events) {
+		// The order of the thread's resources differs from call to call
+		for (int i = 1; i <= 20; i++) {
+			int credits = 2 * i;
+			afterChain(events, () -> {
+				this.wallets.joined(this::credit);
+				assertThat(stored()).isEqualTo(credits - 1);
+				this.wallets.bare(this::credit);
+				assertThat(stored()).isEqualTo(credits);
+			});
+		}
+	}
+
+	@Test
+	void writeIsCommittedBeforeTheReleaseAlthoughTheLastEventIsOfAnotherManager() {
+		TransactionTemplate ledger = new TransactionTemplate(
+				this.context.getBean("ledger", JdbcTransactionManager.class));
+		afterCommit(() -> afterCommit(ledger, () -> {
+			this.wallets.joined(this::credit);
+			assertThat(stored()).isOne();
+		}));
 	}
 
 	@Test
@@ -262,17 +289,50 @@ class ListenerWritesIntegrationTests {
 	 * Run code in a listener, and throw what Spring would only log.
 	 */
 	void afterCommit(Runnable code) {
+		afterCommit(this.transaction, code);
+	}
+
+	private void afterCommit(TransactionTemplate transaction, Runnable code) {
 		AtomicReference<Throwable> failure = new AtomicReference<>(new AssertionError("The listener has not run"));
-		this.transaction.executeWithoutResult(
+		transaction.executeWithoutResult(
 				(status) -> this.context.publishEvent(new Completed(() -> failure.set(catchThrowable(code::run)))));
 		assertThat(failure.get()).isNull();
+	}
+
+	/**
+	 * Run code in the last of several listeners, each of which follows a new transaction
+	 * of the one before.
+	 */
+	private void afterChain(int events, Runnable code) {
+		afterCommit(newTransaction(), (events > 1) ? () -> afterChain(events - 1, code) : code);
+	}
+
+	TransactionTemplate newTransaction() {
+		TransactionTemplate independent = new TransactionTemplate(this.manager);
+		independent.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+		return independent;
+	}
+
+	/**
+	 * Run code in an {@code afterCommit} callback, whose exception reaches the caller.
+	 */
+	void inCallback(Runnable code) {
+		newTransaction().executeWithoutResult(
+				(_) -> TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+
+					@Override
+					public void afterCommit() {
+						code.run();
+					}
+
+				}));
 	}
 
 	void credit() {
 		this.database.update("update wallet set credits = ?", credits() + 1);
 	}
 
-	private int credits() {
+	int credits() {
 		return this.database.queryForObject("select credits from wallet", Integer.class);
 	}
 
