@@ -87,6 +87,9 @@ final class JointCheck {
 	 * PostgreSQL, every error of the server ends the transaction.
 	 */
 	private boolean isRefusalOfText(SQLException ex) {
+		if (Database.isTimeout(ex)) {
+			return false;
+		}
 		String state = ex.getSQLState();
 		return state == null || (this.database.isMySqlFamily() && (state.startsWith("42") || state.startsWith("0A")));
 	}
