@@ -160,7 +160,7 @@ final class QueueRegistry {
 	 * store says that the lock is busy.
 	 */
 	void requestReleasedPermit(QueueKey queueKey) {
-		Contender next = queueKey.hasSeveralPermits() ? visit(queueKey, LocalQueue::nextInTurn) : null;
+		Contender next = queueKey.isSemaphore() ? visit(queueKey, LocalQueue::nextInTurn) : null;
 		if (next != null) {
 			this.dispatcher.hinted(next.request().owner());
 		}
@@ -218,7 +218,7 @@ final class QueueRegistry {
 			// The contender of a new waiter, or the only one of an exclusive lock, starts
 			// on this thread. Waiters of a lock with several holders move up when another
 			// is granted, so the timer starts theirs: see startSoon
-			needed = (arrived || queueKey.permits() == 1) ? contenderIfNeeded(queue, queueKey) : null;
+			needed = (arrived || queueKey.isExclusive()) ? contenderIfNeeded(queue, queueKey) : null;
 			movedUp = allNeededContenders(queue, queueKey);
 			if (queue.isUnused()) {
 				part.remove(queueKey);
