@@ -13,4 +13,4 @@ import kotlin.coroutines.EmptyCoroutineContext
 fun <T> runBlocking(
 	context: CoroutineContext = EmptyCoroutineContext,
 	block: suspend CoroutineScope.() -> T,
-): T = CoroutineBuilders.runBlocking(context, block as (CoroutineScope, Continuation<T>) -> Any?)
+): T = CoroutineBuilders.runBlocking(context, block as (CoroutineScope, Continuation<*>) -> Any?)
