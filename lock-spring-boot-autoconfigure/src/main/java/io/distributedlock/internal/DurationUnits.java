@@ -15,6 +15,10 @@ public final class DurationUnits {
 	private DurationUnits() {
 	}
 
+	public static boolean lacksUnit(String text) {
+		return text.matches("\\+?0*[1-9]\\d{0,17}");
+	}
+
 	/**
 	 * Return whether a text is a usual number of seconds: one below 100, or whole
 	 * minutes. A multiple of 500 is at least as usual for milliseconds.
@@ -22,7 +26,7 @@ public final class DurationUnits {
 	 * @return whether it needs a unit
 	 */
 	public static boolean looksLikeSeconds(String text) {
-		if (!text.matches("\\+?0*[1-9]\\d{0,17}")) {
+		if (!lacksUnit(text)) {
 			return false;
 		}
 		long number = Long.parseLong(text);

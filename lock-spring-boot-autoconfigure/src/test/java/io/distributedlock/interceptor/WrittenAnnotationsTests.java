@@ -58,7 +58,7 @@ class WrittenAnnotationsTests {
 	void acceptsNoMinHoldAndWarnsOfAMissingUnit(String zero, CapturedOutput output) {
 		this.runner.withBean(Times.class).withPropertyValues("zero=" + zero).run((context) -> {
 			assertThat(context.getBean(Times.class).release()).isEqualTo(ReleaseOutcome.RELEASED);
-			assertThat(output).containsOnlyOnce("has no unit").contains("Write 30000ms");
+			assertThat(output).containsOnlyOnce("has no unit").contains("or 30000ms for milliseconds");
 		});
 	}
 

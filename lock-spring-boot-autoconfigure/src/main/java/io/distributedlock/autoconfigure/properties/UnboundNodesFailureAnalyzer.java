@@ -20,10 +20,9 @@ import org.springframework.core.annotation.Order;
 @Order(Ordered.HIGHEST_PRECEDENCE)
 final class UnboundNodesFailureAnalyzer extends AbstractFailureAnalyzer<UnboundConfigurationPropertiesException> {
 
-	private static final ConfigurationPropertyName NODES = ConfigurationPropertyName
-		.of("distributed-lock.redlock.nodes");
+	private static final ConfigurationPropertyName NODES = ConfigurationPropertyName.of(OnRedlockNodesCondition.NODES);
 
-	private static final String ACTION = "List the nodes in 'distributed-lock.redlock.nodes', without a gap in their "
+	private static final String ACTION = "List the nodes in '" + NODES + "', without a gap in their "
 			+ "indexes. Each is a URI, or has 'uri' and any of 'username', 'password', 'ssl-bundle', 'node-timeout' "
 			+ "and 'connect-timeout'.";
 
