@@ -111,7 +111,8 @@ public final class StuckHolders {
 	 */
 	private static String limit(Duration maxHold, Duration held) {
 		return maxHold.isZero()
-				? " Limit such holds with 'maxHold', set far above the slowest call: a call that exceeds it has its later commits rolled back."
+				? " Limit such holds with 'maxHold', set far above the slowest call: "
+						+ "a call that exceeds it goes on without its lock, and its later commits are rolled back."
 				: " Its lock will end within %d ms, when its 'maxHold' is over."
 					.formatted(Math.max(maxHold.minus(held).toMillis(), 0));
 	}

@@ -53,7 +53,8 @@ final class ClockChanges {
 			if (time != null && this.warnings.isFirst(List.of(job, cron, zone))) {
 				logger.warn(("Job '%s' has the schedule '%s', but the zone %s %s %s when its clocks change. Spring "
 						+ "runs a job twice at a time that is repeated, and never at one that is skipped. "
-						+ "Choose another time of day, or set the zone of the schedule to UTC.")
+						+ "Choose another time of day, or set the zone of the schedule to UTC. Deploy that when "
+						+ "the day's old and new time have both passed, or a run is repeated or missed.")
 					.formatted(job, cron, zone, zone.getRules().getValidOffsets(time).isEmpty() ? "skips" : "repeats",
 							time));
 			}

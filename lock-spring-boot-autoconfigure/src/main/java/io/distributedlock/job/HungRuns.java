@@ -104,7 +104,8 @@ final class HungRuns {
 	private String limit(Watched call, long elapsed) {
 		Duration maxHold = this.limits.apply(call.spec());
 		if (maxHold == null) {
-			return "To let other instances go on after a hang, set its maxHold far above its slowest run: a run that exceeds it has its later commits rolled back.";
+			return "To let other instances go on after a hang, set its maxHold far above its slowest run: "
+					+ "a run that exceeds it goes on without its lock, and its later commits are rolled back.";
 		}
 		long rest = maxHold.toMillis() - elapsed;
 		return (rest > 0) ? "Its lock will end within %d s, when its maxHold is over.".formatted((rest + 999) / 1000)

@@ -129,8 +129,8 @@ public final class JobStarter implements JobOperations, AopInfrastructureBean {
 		PlannedTask task = (cron != null) ? cron.source()
 				: tasks.stream().filter(PeriodicTask.class::isInstance).findAny().orElse(null);
 		if (tasks.isEmpty() && this.jobs.tasks().mayBeHiddenByProxy(historyOf(name).job())) {
-			throw invalid(name, "a JDK proxy hides which bean its reactive task belongs to. Give the bean a "
-					+ "class-based proxy, as with 'spring.aop.proxy-target-class=true', or call its method and subscribe to the result");
+			throw invalid(name, "a JDK proxy hides which bean its reactive task belongs to. Give only that bean a "
+					+ "class-based proxy, as in docs/reference/scheduled-jobs-limitations.md#a-jdk-proxy");
 		}
 		if (task == null) {
 			throw invalid(name, "this instance knows no repeating schedule of its method. Start it after the startup "

@@ -36,6 +36,10 @@ final class LoadShedder {
 	 */
 	private static final long LASTING_FAILURE = Duration.ofMillis(500).toNanos();
 
+	static final String LIMIT_THE_WAITERS = "To keep threads free, set 'maxWaiters' in the annotations of hot methods "
+			+ "that only web requests call. Surplus calls then do not run, so a listener, job or @Async method "
+			+ "would lose its work.";
+
 	private static final PrintableLog logger = PrintableLog.of(ThreadGuard.class);
 
 	private final ServerThreads threads;
@@ -139,10 +143,7 @@ final class LoadShedder {
 		if (key != null) {
 			this.warnings.warn(logger,
 					("Waiters fill the %d threads of the web server, and other requests have waited %d ms for a thread. "
-							+ "Most of them want lock '%s'. They are not refused, because they may still get it, "
-							+ "or would lose their work without an exception. "
-							+ "To keep threads free, set 'maxWaiters' for that lock, so that surplus calls do not run. "
-							+ "Do not set it if a listener or an @Async method takes the lock, whose work would be lost.")
+							+ "Most waiters want lock '%s'. " + LIMIT_THE_WAITERS)
 						.formatted(this.threads.size(), Duration.ofNanos(delay).toMillis(), key),
 					"tolerated");
 		}
