@@ -4,6 +4,7 @@ import java.time.Duration;
 
 import io.distributedlock.InvalidLockTokenException;
 import io.distributedlock.LockHolder;
+import io.distributedlock.LockLostException;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
@@ -84,8 +85,8 @@ class Editor {
 		return ProblemDetail.forStatusAndDetail(HttpStatus.LOCKED, editor + " is editing this document.");
 	}
 
-	@ExceptionHandler
-	ProblemDetail invalid(InvalidLockTokenException ex) {
+	@ExceptionHandler({ InvalidLockTokenException.class, LockLostException.class })
+	ProblemDetail ended() {
 		return ProblemDetail.forStatusAndDetail(HttpStatus.CONFLICT, "Your lock has ended. Open the document again.");
 	}
 

@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 
+import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.test.TestLocks;
@@ -52,6 +53,12 @@ class EditorTests {
 				EditorTests.this.autosaveBegun.complete(true);
 				EditorTests.this.autosaveMayEnd.join();
 			}
+			if (text.equals("lost")) {
+				// Stands for the check before the commit
+				LockLease lease = LockLease.current().orElseThrow();
+				EditorTests.this.locks.lose("document::7");
+				lease.ensureHeld();
+			}
 			EditorTests.this.saved.add(text);
 			return 1;
 		}
@@ -91,6 +98,13 @@ class EditorTests {
 		assertThat(this.saved).containsExactly("new tab");
 		// A cookie from an earlier visit takes nobody's lock
 		assertThat(send(post("/documents/7/lock?user=Bob").cookie(cookie)).getStatus()).isEqualTo(423);
+	}
+
+	@Test
+	void saveThatLosesItsLockIsAConflict() throws Exception {
+		String token = open("Ann").getContentAsString();
+		assertThat(save(token, "lost")).isEqualTo(409);
+		assertThat(this.saved).isEmpty();
 	}
 
 	private int duringAutosave(String token, Callable<Integer> request) throws Exception {
