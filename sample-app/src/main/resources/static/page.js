@@ -8,9 +8,11 @@ import { showLocks, showStale } from './locks.js';
 import './sale.js';
 
 const RETRY_MILLIS = 5000;
+const SILENCE_MILLIS = 5000;
 
 let source;
 let retry;
+let silence;
 
 function show(state) {
   showLocks(state);
@@ -19,12 +21,20 @@ function show(state) {
   }
 }
 
+/** An application that hangs keeps its stream open, so only its silence gives it away. */
+function expectEvent() {
+  clearTimeout(silence);
+  silence = setTimeout(() => show({ problem: 'The application does not answer.' }), SILENCE_MILLIS);
+}
+
 function connect() {
   disconnect();
+  expectEvent();
   let worked = false;
   source = new EventSource('locks');
   source.addEventListener('locks', (event) => {
     worked = true;
+    expectEvent();
     show(JSON.parse(event.data));
   });
   source.addEventListener('error', () => {
@@ -33,6 +43,7 @@ function connect() {
       connect();
       return;
     }
+    clearTimeout(silence);
     showStale('Reconnecting');
     if (source.readyState === EventSource.CLOSED) {
       retry = setTimeout(connect, RETRY_MILLIS);
@@ -42,6 +53,7 @@ function connect() {
 
 function disconnect() {
   clearTimeout(retry);
+  clearTimeout(silence);
   source?.close();
 }
 

@@ -16,10 +16,15 @@ import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.dao.DataAccessException;
+import org.springframework.data.redis.connection.RedisConnection;
+import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.stereotype.Component;
 
 /**
- * Asks the Actuator endpoint {@code locks} for all locks, their holders and waiters.
+ * Asks the Actuator endpoint {@code locks} for all locks, their holders and waiters. It
+ * also checks that the shop can reach its data, so that the page says "Live" only while
+ * calls work.
  */
 @Component
 class LockLookout {
@@ -40,8 +45,11 @@ class LockLookout {
 
 	private final ObjectProvider<LocksEndpoint> endpoint;
 
-	LockLookout(ObjectProvider<LocksEndpoint> endpoint) {
+	private final StringRedisTemplate redis;
+
+	LockLookout(ObjectProvider<LocksEndpoint> endpoint, StringRedisTemplate redis) {
 		this.endpoint = endpoint;
+		this.redis = redis;
 	}
 
 	LockTable look() {
@@ -50,11 +58,18 @@ class LockLookout {
 			return LockTable.unknown("There are no locks to look at: locks or their endpoint are switched off.");
 		}
 		try {
-			return look(endpoint);
+			LockTable table = look(endpoint);
+			// The shop has its own connection, which comes back later after an outage
+			this.redis.execute(RedisConnection::ping, true);
+			return table;
 		}
 		catch (LockStoreException ex) {
 			logger.debug("Cannot look at locks", ex);
 			return LockTable.unknown("The store of the locks does not answer.");
+		}
+		catch (DataAccessException ex) {
+			logger.debug("Cannot reach the data of the shop", ex);
+			return LockTable.unknown("The shop cannot reach its data in Redis.");
 		}
 	}
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param locks the other locks that are held, by key
  * @param more whether more locks are held
  * @param totals counts of all locks of this instance, or null if they are unknown
- * @param problem why the locks are unknown, or null
+ * @param problem why the locks are unknown or the shop cannot work, or null
  */
 record LockTable(Instant time, @Nullable Row leader, List<Row> locks, boolean more,
 		LockDescriptors.@Nullable Totals totals, @Nullable String problem) {

@@ -190,7 +190,8 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 	@Test
 	void openPagesDoNotDelayTheShutdown(CapturedOutput output) {
 		ConfigurableApplicationContext application = SpringApplication.run(SampleApplication.class, "--server.port=0",
-				"--distributed-lock.store=memory", "--spring.data.redis.port=1", "--spring.jmx.enabled=false");
+				"--distributed-lock.store=memory", "--spring.data.redis.port=" + REDIS_PORT,
+				"--spring.jmx.enabled=false");
 		int port = ((WebServerApplicationContext) application).getWebServer().getPort();
 		try (EventStream events = EventStream.open("http://127.0.0.1:" + port)) {
 			assertThat(JsonPath.<List<?>>read(events.next(), "$.locks")).isEmpty();
