@@ -6,6 +6,9 @@ import { byId, duration, element, reason, send, setText, whileBusy } from './com
 
 const POLL_MILLIS = 250;
 
+// The endpoint says "died" of every run that lost its lock, also if its instance lives on
+const OUTCOMES = { none: 'not run yet', died: 'lost its lock' };
+
 const dateAndTime = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit',
   second: '2-digit', hourCycle: 'h23' });
 let readingJobs = false;
@@ -33,7 +36,7 @@ export async function showJobs() {
 
 function jobRow(job) {
   const time = (instant) => instant && dateAndTime.format(new Date(instant));
-  const outcome = (job.outcome === 'none') ? 'not run yet' : job.outcome;
+  const outcome = OUTCOMES[job.outcome] ?? job.outcome;
   const cells = {
     'Instance': job.instance,
     'Outcome': job.exception ? `${outcome}: ${job.exception.split('.').pop()}` : outcome,

@@ -57,7 +57,8 @@ class Row {
   showWaiting(here, queued) {
     const inTheQueue = `${number.format(queued)} in the queue`;
     if (here === 0) {
-      this.waiting.textContent = (queued > 0) ? inTheQueue : 'none';
+      // Callers on the holder's own instance wait there, and not in the queue of the store
+      this.waiting.textContent = (queued > 0) ? inTheQueue : 'none here';
       return;
     }
     this.waiting.textContent = `${number.format(here)} here`;

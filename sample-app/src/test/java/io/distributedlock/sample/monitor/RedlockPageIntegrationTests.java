@@ -69,7 +69,7 @@ class RedlockPageIntegrationTests {
 			.atMost(Duration.ofSeconds(30))
 			.untilAsserted(() -> assertThat(text("aside"))
 				.contains("Waiting", "The store of the locks does not answer.", "Leader: not known")
-				.doesNotContain("Live", "No other lock is held"));
+				.doesNotContain("Live", "No request or job holds a lock"));
 	}
 
 	@Test
