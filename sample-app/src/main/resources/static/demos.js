@@ -4,13 +4,17 @@
 
 import { SKU, byId, duration, element, quantity, reason, send, setText, showResult, wasTurnedAway, whileBusy } from './common.js';
 
+const lostItsLock = (error) => error.title === 'Lock lost';
+const disturbance = (holder) => `The demonstration was disturbed: ${holder} lost its lock, as after a release by force. Try again.`;
+
 // A slow holder
 
 byId('count').addEventListener('click', () => whileBusy([byId('count')], byId('counted'), async () => {
   setText(byId('counted'), 'Counting the tickets.');
   try {
     const counted = await send('POST', `stock/${SKU}/count`);
-    setText(byId('counted'), `Counted: ${quantity(counted.quantity, 'ticket')}.`);
+    const hint = (counted.quantity === 0) ? ' Tickets are put in stock when a sale begins.' : '';
+    setText(byId('counted'), `Counted: ${quantity(counted.quantity, 'ticket')}.${hint}`);
   }
   catch (error) {
     setText(byId('counted'), reason(error), true);
@@ -37,6 +41,10 @@ function showPayment(result, orderId, clicks) {
   const unknown = errors.find((error) => !wasTurnedAway(error));
   if (unknown) {
     showResult(result, 'bad', 'Outcome unknown', `Order ${orderId} may have been charged. ${reason(unknown)}`);
+    return;
+  }
+  if (errors.some(lostItsLock)) {
+    showResult(result, '', 'Disturbed', disturbance('a payment'));
     return;
   }
   const charges = Math.max(...clicks.map((click) => click.value ?? 0));
@@ -79,6 +87,7 @@ function cycleMember(link, index) {
 
 byId('provoke').addEventListener('click', () => whileBusy([byId('provoke')], byId('provoked'), async () => {
   byId('cycle').replaceChildren();
+  setText(byId('provoked'), 'Both transfers are running.');
   try {
     const { cycle, millis } = await send('POST', 'transfers/deadlock');
     byId('cycle').replaceChildren(...cycle.map(cycleMember));
@@ -86,7 +95,7 @@ byId('provoke').addEventListener('click', () => whileBusy([byId('provoke')], byI
       (cycle.length > 0) ? `${cycle[0].thread} gave way. Both ended within ${duration(millis)}.` : 'There was no deadlock.');
   }
   catch (error) {
-    setText(byId('provoked'), reason(error), true);
+    setText(byId('provoked'), lostItsLock(error) ? disturbance('a transfer') : reason(error), true);
   }
 }));
 

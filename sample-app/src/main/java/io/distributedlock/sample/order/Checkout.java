@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.Objects;
 
 import io.distributedlock.DistributedLock;
+import io.distributedlock.LockLease;
 import io.distributedlock.sample.OutcomeUnknownException;
 import io.distributedlock.sample.SlowMotion;
 
@@ -41,6 +42,8 @@ class Checkout {
 
 	private long charge(String orderId) {
 		this.slowMotion.pause();
+		// A charge cannot be undone, and onceFor protects only while the lock is held
+		LockLease.current().ifPresent(LockLease::ensureHeld);
 		String key = "charges:" + orderId;
 		try {
 			long charges = Objects.requireNonNull(this.redis.opsForValue().increment(key));

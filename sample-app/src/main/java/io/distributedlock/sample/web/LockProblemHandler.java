@@ -96,8 +96,10 @@ class LockProblemHandler {
 	@ExceptionHandler
 	ProblemDetail lost(LockLostException ex) {
 		logger.info(ex.getMessage());
-		return ProblemDetail.forStatusAndDetail(HttpStatus.CONFLICT,
+		ProblemDetail problem = ProblemDetail.forStatusAndDetail(HttpStatus.CONFLICT,
 				"The lock of '%s' was lost, so this was not completed.".formatted(ex.getKey()));
+		problem.setTitle("Lock lost");
+		return problem;
 	}
 
 	@ExceptionHandler

@@ -36,7 +36,8 @@ class FirstClickIntegrationTests {
 
 	private static final List<Button> BUTTONS = List.of(new Button("Sell without the lock", "Oversold by"),
 			new Button("Sell with the lock", "Exact", "stock::ticket", "cashiers"),
-			new Button("Count the tickets", "Counted: 0 tickets.", "stock::ticket"),
+			new Button("Count the tickets", "Counted: 0 tickets. Tickets are put in stock when a sale begins.",
+					"stock::ticket"),
 			new Button("Send a payment twice", "Charged once", "checkout::"),
 			new Button("Check the stock now", "Your click started the job.", "stock-check"),
 			new Button("Provoke a deadlock", "Gave way", "account::A", "account::B"),

@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.lettuce.core.api.async.RedisListAsyncCommands;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,12 +24,22 @@ import org.springframework.data.redis.core.RedisCallback;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.BDDMockito.willAnswer;
+import static org.mockito.BDDMockito.willDoNothing;
 
 /**
  * The page does what the user meant, and says truthfully what has happened.
  */
 @EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled", disabledReason = Browser.MISSING)
 class NoticesIntegrationTests extends AbstractPageIntegrationTests {
+
+	private final CountDownLatch paused = new CountDownLatch(1);
+
+	private final CountDownLatch resumed = new CountDownLatch(1);
+
+	@AfterEach
+	void resume() {
+		this.resumed.countDown();
+	}
 
 	@Test
 	void enterInAFieldSellsWithTheLock() {
@@ -89,27 +100,85 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 	@ParameterizedTest(name = "release of {0} during the deposit under {1}")
 	@CsvSource({ "unfenced-wallet, unfenced-wallet, unfenced", "wallet, wallet, fenced", "failover, wallet, fenced" })
 	void releaseByForceDisturbsTheFailover(String released, String deposit, String result) {
-		CountDownLatch paused = new CountDownLatch(1);
-		CountDownLatch resumed = new CountDownLatch(1);
-		willAnswer((call) -> {
-			if (LockLease.current().orElseThrow().key().equals(deposit)) {
-				paused.countDown();
-				resumed.await(1, TimeUnit.MINUTES);
-			}
-			return null;
-		}).given(this.slowMotion).pause();
+		willAnswer((_) -> LockLease.current().orElseThrow().key().equals(deposit) ? pause() : null)
+			.given(this.slowMotion)
+			.pause();
 		browser.findElement(By.id("fail-over")).click();
-		try {
-			await().until(() -> paused.getCount() == 0 && keys().contains(released));
-			button(released).click();
-			confirmRelease();
-		}
-		finally {
-			resumed.countDown();
-		}
+		releaseDuringThePause(released);
 		await().until(() -> !isBusy("fail-over"));
 		assertThat(text(result)).contains("A release by force disturbed the demonstration")
 			.doesNotContain("Nothing lost");
+	}
+
+	@Test
+	void releaseByForceDisturbsThePaymentWithOnceFor() {
+		// The first two payments are those without onceFor
+		willDoNothing().willDoNothing().willAnswer((_) -> pause()).willDoNothing().given(this.slowMotion).pause();
+		browser.findElement(By.id("double-click")).click();
+		String order = await().until(() -> text("once"), (text) -> text.contains("Paying")).split("order ")[1];
+		releaseDuringThePause("checkout::" + order);
+		await().until(() -> !isBusy("double-click"));
+		String charges = this.redis.opsForValue().get("charges:" + order);
+		this.redis.delete(this.redis.keys("charges:*"));
+		browser.manage().logs().get(LogType.BROWSER);
+		assertThat(text("once")).contains("The demonstration was disturbed").doesNotContain("Charged");
+		// On a slow machine, the second request has given up waiting before the release
+		assertThat(charges).isIn("1", null);
+	}
+
+	@ParameterizedTest(name = "release of {0}")
+	@ValueSource(strings = { "account::A", "account::B" })
+	void releaseByForceDisturbsTheDeadlock(String released) {
+		willAnswer((_) -> pause()).given(this.slowMotion).pause();
+		browser.findElement(By.id("provoke")).click();
+		releaseDuringThePause(released);
+		await().until(() -> !isBusy("provoke"));
+		browser.manage().logs().get(LogType.BROWSER);
+		assertThat(text("provoked")).contains("The demonstration was disturbed");
+	}
+
+	@Test
+	void deadlockSaysThatItIsRunning() {
+		willAnswer((_) -> pause()).given(this.slowMotion).pause();
+		browser.findElement(By.id("provoke")).click();
+		String notice = text("provoked");
+		resume();
+		await().until(() -> !isBusy("provoke"));
+		assertThat(notice).isEqualTo("Both transfers are running.");
+	}
+
+	@Test
+	void jobHasLostItsLockAfterAReleaseByForce() {
+		willAnswer((call) -> {
+			pause();
+			return call.callRealMethod();
+		}).given(this.stock).summarize();
+		browser.findElement(By.id("check")).click();
+		releaseDuringThePause("stock-check");
+		await().until(() -> !isBusy("check") && !text("jobs").contains("running"));
+		assertThat(text("jobs")).contains("lost its lock").doesNotContain("died");
+	}
+
+	@Test
+	void pageIsNotLiveWhileTheShopCannotReachItsData() {
+		whileRedisHangs(() -> {
+			await().until(() -> text("problem"), "The shop cannot reach its data in Redis."::equals);
+			assertThat(text("feed")).isEqualTo("Waiting");
+		});
+		await().until(() -> text("feed"), "Live"::equals);
+	}
+
+	@Test
+	void pageIsNotLiveWhileTheApplicationHangs() {
+		// The monitor's lock makes the request for the next stream hang
+		synchronized (this.monitor) {
+			this.monitor.stop();
+			this.monitor.start();
+			await().until(() -> text("problem"), "The application does not answer."::equals);
+			assertThat(text("feed")).isEqualTo("Waiting");
+		}
+		await().until(() -> text("feed"), "Live"::equals);
+		assertThat(text("problem")).isEmpty();
 	}
 
 	@Test
@@ -172,6 +241,22 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 		sell("1", "1", true);
 		awaitEndOfSale("with");
 		assertThat(text("message")).isEmpty();
+	}
+
+	/**
+	 * Keep a thread of the application waiting until the test resumes it.
+	 */
+	private Void pause() throws InterruptedException {
+		this.paused.countDown();
+		this.resumed.await(2, TimeUnit.MINUTES);
+		return null;
+	}
+
+	private void releaseDuringThePause(String key) {
+		await().until(() -> this.paused.getCount() == 0 && keys().contains(key));
+		button(key).click();
+		confirmRelease();
+		resume();
 	}
 
 	private void whileRedisHangs(Runnable work) {

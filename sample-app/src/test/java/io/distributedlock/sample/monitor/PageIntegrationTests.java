@@ -92,7 +92,7 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 		LockLease third = hold("c");
 		LockLease first = hold("a");
 		await().until(this::keys, List.of("a", "b", "c")::equals);
-		assertThat(row.getText()).startsWith("b").contains("sample-app", "this instance", "none");
+		assertThat(row.getText()).startsWith("b").contains("sample-app", "this instance", "none here");
 		first.release();
 		third.release();
 		await().until(this::keys, List.of("b")::equals);
@@ -102,7 +102,7 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 	@Test
 	void deadlockShowsItsCycleAndWhoGaveWay() {
 		browser.findElement(By.id("provoke")).click();
-		await().until(() -> text("provoked"), (text) -> !text.isEmpty());
+		await().until(() -> !isBusy("provoke"));
 		assertThat(browser.findElements(By.cssSelector("#cycle .verdict"))).extracting(WebElement::getText)
 			.containsExactly("Gave way", "Completed");
 		assertThat(text("provoked"))
