@@ -40,7 +40,7 @@ class LeaderIntegrationTests {
 			while (pids.isEmpty()) {
 				pids = JsonPath.read(events.next(), "$..leader.lock.holder.pid");
 			}
-			return pids.get(0).longValue();
+			return pids.getFirst().longValue();
 		}
 	}
 

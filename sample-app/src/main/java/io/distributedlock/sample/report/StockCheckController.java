@@ -38,7 +38,7 @@ class StockCheckController {
 			run();
 			return CompletableFuture.completedFuture(ResponseEntity.noContent().build());
 		}
-		return operations.start(StockCheck.NAME).thenApply((due) -> ResponseEntity.noContent().build());
+		return operations.start(StockCheck.NAME).thenApply((_) -> ResponseEntity.noContent().build());
 	}
 
 	/**

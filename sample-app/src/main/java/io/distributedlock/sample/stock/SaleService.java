@@ -1,12 +1,9 @@
 package io.distributedlock.sample.stock;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CancellationException;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -89,12 +86,10 @@ public class SaleService {
 		ExecutorService threads = Executors.newFixedThreadPool(buyers, new CustomizableThreadFactory("buyer-"));
 		try {
 			Callable<Outcome> buyer = () -> buy(sku, purchase);
-			List<Outcome> outcomes = new ArrayList<>();
-			for (Future<Outcome> outcome : threads.invokeAll(Collections.nCopies(buyers, buyer), TIMEOUT.toMillis(),
-					TimeUnit.MILLISECONDS)) {
-				outcomes.add(get(outcome));
-			}
-			return outcomes;
+			return threads.invokeAll(Collections.nCopies(buyers, buyer), TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+				.stream()
+				.map(SaleService::outcomeOf)
+				.toList();
 		}
 		catch (InterruptedException ex) {
 			Thread.currentThread().interrupt();
@@ -118,16 +113,13 @@ public class SaleService {
 		}
 	}
 
-	private static Outcome get(Future<Outcome> outcome) throws InterruptedException {
-		try {
-			return outcome.get();
-		}
-		catch (CancellationException ex) {
-			return Outcome.GAVE_UP;
-		}
-		catch (ExecutionException ex) {
-			throw (ex.getCause() instanceof RuntimeException cause) ? cause : new IllegalStateException(ex.getCause());
-		}
+	private static Outcome outcomeOf(Future<Outcome> buyer) {
+		return switch (buyer.state()) {
+			case SUCCESS -> buyer.resultNow();
+			case FAILED -> throw (buyer.exceptionNow() instanceof RuntimeException failure) ? failure
+					: new IllegalStateException(buyer.exceptionNow());
+			case RUNNING, CANCELLED -> Outcome.GAVE_UP;
+		};
 	}
 
 	/**

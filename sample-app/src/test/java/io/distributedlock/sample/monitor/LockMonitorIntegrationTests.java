@@ -87,13 +87,13 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 		try {
 			Awaitility.await("full").pollInterval(Duration.ofMillis(1)).atMost(Duration.ofSeconds(60)).until(() -> {
 				viewers.add(EventStream.open(url()));
-				return viewers.get(viewers.size() - 1).status() == 503;
+				return viewers.getLast().status() == 503;
 			});
 			assertThat(viewers).hasSizeLessThanOrEqualTo(LockMonitor.MAX_VIEWERS + 1);
 			viewers.forEach(EventStream::close);
 			Awaitility.await("room again").atMost(Duration.ofSeconds(60)).until(() -> {
 				viewers.add(EventStream.open(url()));
-				return viewers.get(viewers.size() - 1).status() == 200;
+				return viewers.getLast().status() == 200;
 			});
 		}
 		finally {
@@ -174,7 +174,7 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 	@Test
 	void startOfTheJobTellsWhetherItWasBusy() {
 		String start = "/jobs/stock-check?wait=false";
-		try (LockLease running = this.locks.acquire(LockSpec.of("stock-check"))) {
+		try (LockLease _ = this.locks.acquire(LockSpec.of("stock-check"))) {
 			assertThat(send(HttpMethod.POST, start).getStatusCode().value()).isEqualTo(423);
 			assertThat(send(HttpMethod.POST, "/jobs/stock-check").getStatusCode().value()).isEqualTo(204);
 		}
@@ -221,7 +221,7 @@ class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 			.method(method)
 			.uri(URI.create(url() + path))
 			.retrieve()
-			.onStatus((status) -> true, (request, response) -> {
+			.onStatus((_) -> true, (_, _) -> {
 			})
 			.toEntity(String.class);
 	}

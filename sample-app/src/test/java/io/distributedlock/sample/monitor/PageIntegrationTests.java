@@ -150,7 +150,7 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 			.set("lock:{stock-check}:job", "1 owner=sample-app@elsewhere/7:x#1 start=1000 end=4000 error=<img>");
 		await().untilAsserted(() -> assertThat(text("jobs")).contains("stock-check", "sample-app@elsewhere/7",
 				"failed: <img>", "3.0 s"));
-		try (LockLease running = this.locks.acquire(LockSpec.of("stock-check"))) {
+		try (LockLease _ = this.locks.acquire(LockSpec.of("stock-check"))) {
 			browser.findElement(By.id("check")).click();
 			await().untilAsserted(() -> assertThat(text("checked")).contains("busy"));
 		}

@@ -43,7 +43,7 @@ class RedlockPageIntegrationTests {
 	static void startAndLoseTheMajority() {
 		List<Integer> ports = Stream.generate(SampleInstance::findFreePort).distinct().limit(6).toList();
 		nodes = ports.subList(1, 6);
-		instance = SampleInstance.launch("--spring.profiles.active=redlock", "--sample.redis.port=" + ports.get(0),
+		instance = SampleInstance.launch("--spring.profiles.active=redlock", "--sample.redis.port=" + ports.getFirst(),
 				"--sample.refresh-time=100ms", "--distributed-lock.wait-time=500ms", "--distributed-lock.redlock.nodes="
 						+ nodes.stream().map((port) -> "redis://127.0.0.1:" + port).collect(Collectors.joining(",")));
 		browser = Browser.open();

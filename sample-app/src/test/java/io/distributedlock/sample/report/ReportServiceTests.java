@@ -40,7 +40,7 @@ class ReportServiceTests {
 
 	@Test
 	void writesTheReportUnderItsLock() {
-		given(this.stock.summarize()).will((invocation) -> {
+		given(this.stock.summarize()).will((_) -> {
 			assertThat(this.locks.isHeld("daily-report")).isTrue();
 			return new IntSummaryStatistics(1, 7, 7, 7);
 		});
@@ -58,8 +58,7 @@ class ReportServiceTests {
 	@Test
 	@Tag("full")
 	void doesNotWriteTheReportWithoutKnowingWhetherAnotherInstanceDoes() {
-		try (Simulation outage = this.locks.outage()) {
-			assertThat(outage).isNotNull();
+		try (Simulation _ = this.locks.outage()) {
 			assertThatExceptionOfType(LockStoreUnavailableException.class).isThrownBy(this.service::write);
 		}
 		then(this.stock).shouldHaveNoInteractions();

@@ -63,7 +63,7 @@ class SaleServiceTests {
 	@Test
 	void allBuyersComeAtOnce() {
 		CyclicBarrier all = new CyclicBarrier(20);
-		given(this.room.take("pear", 1)).will((call) -> all.await(30, TimeUnit.SECONDS));
+		given(this.room.take("pear", 1)).will((_) -> all.await(30, TimeUnit.SECONDS));
 		assertThat(this.sales.hold("pear", 20, 20, false).sold()).isEqualTo(20);
 	}
 
@@ -84,7 +84,7 @@ class SaleServiceTests {
 	@Test
 	void saleThatIsInterruptedFailsAndStaysInterrupted() {
 		// Buyers who are ready before anybody waits for them would end the sale
-		given(this.room.take("pear", 1)).will((call) -> new CountDownLatch(1).await(30, TimeUnit.SECONDS));
+		given(this.room.take("pear", 1)).will((_) -> new CountDownLatch(1).await(30, TimeUnit.SECONDS));
 		Thread.currentThread().interrupt();
 		assertThatIllegalStateException().isThrownBy(() -> this.sales.hold("pear", 2, 5, false));
 		assertThat(Thread.interrupted()).isTrue();
