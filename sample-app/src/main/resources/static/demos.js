@@ -38,7 +38,7 @@ async function clickPay(orderId, once) {
 
 function showPayment(result, orderId, clicks) {
   const errors = clicks.filter((click) => click.status === 'rejected').map((click) => click.reason);
-  const unknown = errors.find((error) => !wasTurnedAway(error));
+  const unknown = errors.find((error) => !wasTurnedAway(error) && !lostItsLock(error));
   if (unknown) {
     showResult(result, 'bad', 'Outcome unknown', `Order ${orderId} may have been charged. ${reason(unknown)}`);
     return;
