@@ -92,7 +92,7 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 		LockLease third = hold("c");
 		LockLease first = hold("a");
 		await().until(this::keys, List.of("a", "b", "c")::equals);
-		assertThat(row.getText()).startsWith("b").contains("sample-app", "this instance", "none");
+		assertThat(row.getText()).startsWith("b").contains("sample-app", "this instance", "none here");
 		first.release();
 		third.release();
 		await().until(this::keys, List.of("b")::equals);
@@ -102,7 +102,7 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 	@Test
 	void deadlockShowsItsCycleAndWhoGaveWay() {
 		browser.findElement(By.id("provoke")).click();
-		await().until(() -> text("provoked"), (text) -> !text.isEmpty());
+		await().until(() -> !isBusy("provoke"));
 		assertThat(browser.findElements(By.cssSelector("#cycle .verdict"))).extracting(WebElement::getText)
 			.containsExactly("Gave way", "Completed");
 		assertThat(text("provoked"))
@@ -150,7 +150,7 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 			.set("lock:{stock-check}:job", "1 owner=sample-app@elsewhere/7:x#1 start=1000 end=4000 error=<img>");
 		await().untilAsserted(() -> assertThat(text("jobs")).contains("stock-check", "sample-app@elsewhere/7",
 				"failed: <img>", "3.0 s"));
-		try (LockLease running = this.locks.acquire(LockSpec.of("stock-check"))) {
+		try (LockLease _ = this.locks.acquire(LockSpec.of("stock-check"))) {
 			browser.findElement(By.id("check")).click();
 			await().untilAsserted(() -> assertThat(text("checked")).contains("busy"));
 		}
