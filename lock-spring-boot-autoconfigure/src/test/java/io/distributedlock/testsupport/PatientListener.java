@@ -10,6 +10,19 @@ import io.distributedlock.store.StoreListener;
  */
 public final class PatientListener implements StoreListener {
 
+	private final Duration responseTimeout;
+
+	public PatientListener() {
+		this(Duration.ofMinutes(2));
+	}
+
+	/**
+	 * Create a listener for tests that let a part of the timeout pass.
+	 */
+	public PatientListener(Duration responseTimeout) {
+		this.responseTimeout = responseTimeout;
+	}
+
 	@Override
 	public void hinted(String owner) {
 		// The test decides when a waiter asks
@@ -27,7 +40,7 @@ public final class PatientListener implements StoreListener {
 
 	@Override
 	public Duration responseTimeout() {
-		return Duration.ofMinutes(2);
+		return this.responseTimeout;
 	}
 
 }

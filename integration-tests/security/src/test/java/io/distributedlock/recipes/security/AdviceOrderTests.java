@@ -13,6 +13,7 @@ import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.test.TestLocks;
 import io.distributedlock.test.TestLocksAutoConfiguration;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -44,6 +45,8 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * the fence.
  */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("full")
+@Tag("internals")
 class AdviceOrderTests {
 
 	private static final int LOCK = 410;

@@ -11,6 +11,7 @@ import java.time.Duration;
 import io.distributedlock.LockLease;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -25,6 +26,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 /**
  * Tests the protection that {@code docs/operations/endpoint.md} recommends.
  */
+@Tag("full")
+@Tag("internals")
 class EndpointProtectionIntegrationTests {
 
 	private static final String LOCK = "/locks?key=order::42";

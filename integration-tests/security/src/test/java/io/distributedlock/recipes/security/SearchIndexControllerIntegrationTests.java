@@ -20,6 +20,7 @@ import io.distributedlock.job.DueTime;
 import io.distributedlock.job.JobOperations;
 import io.distributedlock.job.JobStatus;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -58,6 +59,8 @@ import static org.awaitility.Awaitility.await;
  * Tests what {@code docs/scheduled-jobs.md} says about running a job by hand. The
  * applications have no method security, and no rule for the controller's path.
  */
+@Tag("full")
+@Tag("internals")
 class SearchIndexControllerIntegrationTests {
 
 	private static final String RUNS = "/admin/search-index/runs";
