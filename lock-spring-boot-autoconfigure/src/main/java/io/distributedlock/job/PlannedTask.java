@@ -98,7 +98,6 @@ class PlannedTask {
 	 * @return the same firing for all calls of one execution, or null if the scheduler is
 	 * not executing the task
 	 */
-	@SuppressWarnings("ReferenceEquality")
 	final @Nullable Firing firing(boolean handedOver) {
 		Firing firing = executing(handedOver);
 		if (firing == null || firing.kind() == Kind.MANUAL) {

@@ -53,7 +53,6 @@ final class TaskWrappers {
 	 * Note the fields that lead from a task to a sample.
 	 * @return whether there are such fields, or the task is the sample
 	 */
-	@SuppressWarnings("ReferenceEquality")
 	private boolean learn(Runnable task, Runnable sample, int depth) {
 		if (task == sample || depth == 0) {
 			return task == sample;
