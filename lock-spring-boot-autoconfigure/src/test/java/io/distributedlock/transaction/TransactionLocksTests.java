@@ -377,8 +377,8 @@ class TransactionLocksTests {
 		})
 			.run((context) -> assertThat(output)
 				.containsOnlyOnce("Transaction manager 'silent' has no transaction "
-						+ "synchronization: locks that are released inside its transactions are free before the commit")
-				.contains("Kafka record that comes again is dropped"));
+						+ "synchronization, so locks inside its transactions end before the commit")
+				.contains("drops an aborted Kafka record as a duplicate"));
 	}
 
 	private void run(Scenario scenario) {

@@ -66,8 +66,9 @@ public final class HibernateLinkage {
 		}
 		catch (IOException | ReflectiveOperationException | TypeNotPresentException | LinkageError ex) {
 			throw new IllegalStateException(("This version of Hibernate lacks something that locks need to reload JPA "
-					+ "entities (%s). Use Hibernate 6.6 or 7, or set 'distributed-lock.transaction.reload-entities' to "
-					+ "false, and read entities only inside their locks.")
+					+ "entities (%s). Use Hibernate 6.6 or 7. Or, once the whole application reads entities only "
+					+ "inside their locks, set 'distributed-lock.transaction.reload-entities' to false. Other code "
+					+ "could then lose updates. See docs/jpa.md#what-you-must-do.")
 				.formatted(ex), ex);
 		}
 	}
