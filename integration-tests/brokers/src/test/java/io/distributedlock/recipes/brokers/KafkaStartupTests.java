@@ -24,12 +24,16 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
+import org.springframework.core.env.Environment;
 import org.springframework.kafka.annotation.KafkaHandler;
 import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.config.ConcurrentKafkaListenerContainerFactory;
 import org.springframework.kafka.core.ConsumerFactory;
+import org.springframework.kafka.core.ProducerFactory;
 import org.springframework.kafka.listener.ContainerProperties;
 import org.springframework.kafka.transaction.KafkaTransactionManager;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -86,6 +90,28 @@ class KafkaStartupTests {
 	}
 
 	@Test
+	void managerOfTheOlderSetterPreventsTheStartupUntilItIsSynchronized() {
+		ApplicationContextRunner older = this.runner.withBean(OnceListener.class)
+			.withUserConfiguration(OlderSetter.class);
+		older.run((context) -> assertThat(context).getFailure()
+			.isInstanceOf(InvalidLockDefinitionException.class)
+			.hasMessageContaining(REFUSAL));
+		older.withPropertyValues("synchronized=true").run((context) -> assertThat(context).hasNotFailed());
+	}
+
+	@Test
+	void refusalWarnsAgainstAManagerBeanAndTheRecipeDeclaresNone() {
+		this.runner.withBean(OnceListener.class)
+			.run((context) -> assertThat(context).getFailure()
+				.hasMessageEndingWith("to SYNCHRONIZATION_ALWAYS. Do not declare a bean for that, or Spring Boot drops "
+						+ "the database's transaction manager. See docs/reference/listener-setups.md#kafka-transactions."));
+		// Spring Boot creates the database's manager only if the application declares
+		// none
+		new ApplicationContextRunner().withUserConfiguration(KafkaTransactions.class)
+			.run((context) -> assertThat(context).hasNotFailed().doesNotHaveBean(TransactionManager.class));
+	}
+
+	@Test
 	void listenersWithoutOnceForOrWithoutTransactionsStart() {
 		this.withoutTransactions.withBean(OnceListener.class).run((context) -> assertThat(context).hasNotFailed());
 		this.runner.withUserConfiguration(OtherListeners.class).run((context) -> assertThat(context).hasNotFailed());
@@ -101,6 +127,7 @@ class KafkaStartupTests {
 		assertThat(List.of(KafkaListener.class.getMethod("containerFactory"),
 				ConcurrentKafkaListenerContainerFactory.class.getMethod("getContainerProperties"),
 				ContainerProperties.class.getMethod("getKafkaAwareTransactionManager"),
+				ContainerProperties.class.getMethod("getTransactionManager"),
 				KafkaTransactionManager.class.getMethod("getTransactionSynchronization")))
 			.allMatch((getter) -> RuntimeHintsPredicates.reflection().onMethodInvocation(getter).test(hints));
 	}
@@ -120,6 +147,28 @@ class KafkaStartupTests {
 		@KafkaHandler
 		@DistributedLock(name = "message", key = "#id", onceFor = "1h")
 		void on(String id) {
+		}
+
+	}
+
+	/**
+	 * A container factory whose manager is no bean.
+	 */
+	static class OlderSetter {
+
+		@Bean
+		@SuppressWarnings("removal")
+		static ConcurrentKafkaListenerContainerFactory<Object, Object> kafkaListenerContainerFactory(
+				ConsumerFactory<Object, Object> consumers, ProducerFactory<?, ?> producers, Environment environment) {
+			KafkaTransactionManager<?, ?> manager = new KafkaTransactionManager<>(producers);
+			if (environment.containsProperty("synchronized")) {
+				manager.setTransactionSynchronization(AbstractPlatformTransactionManager.SYNCHRONIZATION_ALWAYS);
+			}
+			ConcurrentKafkaListenerContainerFactory<Object, Object> factory = new ConcurrentKafkaListenerContainerFactory<>();
+			factory.setConsumerFactory(consumers);
+			factory.setAutoStartup(false);
+			factory.getContainerProperties().setTransactionManager(manager);
+			return factory;
 		}
 
 	}
