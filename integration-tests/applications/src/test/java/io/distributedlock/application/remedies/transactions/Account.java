@@ -1,0 +1,20 @@
+package io.distributedlock.application.remedies.transactions;
+
+import jakarta.persistence.Entity;
+import jakarta.persistence.Id;
+
+@Entity(name = "account")
+class Account {
+
+	@Id
+	long id;
+
+	int balance;
+
+	boolean blocked;
+
+	public long getId() {
+		return this.id;
+	}
+
+}
