@@ -4,7 +4,7 @@ import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 
 @Entity(name = "account")
-class Account {
+public class Account {
 
 	@Id
 	long id;
