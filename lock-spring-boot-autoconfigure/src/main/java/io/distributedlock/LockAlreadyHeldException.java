@@ -19,7 +19,9 @@ public class LockAlreadyHeldException extends LockException {
 	 */
 	public LockAlreadyHeldException(String key) {
 		super("Lock '%s' was not acquired: this thread already holds it, and it is not reentrant. ".formatted(key)
-				+ "End the outer section first, or allow the lock to be reentrant in both places.", null);
+				+ "End the outer section first, and read its data again under the new "
+				+ "lock. If the inner code may run in the middle of the outer, allow the lock to be reentrant in both "
+				+ "places.", null);
 		this.key = key;
 		this.shared = false;
 	}
@@ -37,12 +39,11 @@ public class LockAlreadyHeldException extends LockException {
 	 * @return the exception
 	 */
 	public static LockAlreadyHeldException shared(String key) {
-		return new LockAlreadyHeldException(key,
-				("Lock '%s' was not acquired: this caller already shares it with others, "
-						+ "and would now have to wait until they have left. Two such callers would wait for each other "
-						+ "forever. Release the shared lock first (a transaction keeps it until its end), or make the outer "
-						+ "section exclusive.")
-					.formatted(key));
+		return new LockAlreadyHeldException(key, ("Lock '%s' was not acquired: this caller already shares it with "
+				+ "others, and would now have to wait until they have left. Two such callers would wait for each other "
+				+ "forever. Make the outer section exclusive. Or release the shared lock first (a transaction keeps it "
+				+ "until its end), and read the data again under the new lock.")
+			.formatted(key));
 	}
 
 	/**

@@ -25,7 +25,8 @@ class GrpcStreamsTests {
 	void refusesAMethodThatReturnsAnObserver() {
 		assertThat(StartupWarnings.refusals(serviceThatReturns(OBSERVER))).singleElement()
 			.asString()
-			.contains("Bank.upload(StreamObserver): It does its work WITHOUT its lock", "another bean");
+			.contains("Bank.upload(StreamObserver): It does its work WITHOUT its lock",
+					"Move the lock, any transaction and the work for one message to a method of another bean");
 	}
 
 	@Test

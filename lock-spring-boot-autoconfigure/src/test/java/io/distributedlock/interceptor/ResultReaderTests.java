@@ -93,7 +93,7 @@ class ResultReaderTests {
 		return Stream.of(Arguments.of(ReturnsFuture.class,
 				"The method returns a java.util.concurrent.Future, which does its work when the method has returned "
 						+ "and the lock is free again.",
-				"Return a CompletableFuture, or make the method @Async."),
+				"Return a CompletableFuture."),
 				Arguments.of(ReturnsFutureTask.class,
 						"The method returns a java.util.concurrent.FutureTask, which cannot be made to complete after the "
 								+ "lock was released.",

@@ -65,7 +65,10 @@ class CompletionThreadsTests {
 			check();
 			check();
 			assertThat(this.begun).hasValue(6);
-			assertThat(log.warnings()).singleElement().asString().contains("All 6 threads", "Dispatchers.IO");
+			assertThat(log.warnings()).singleElement()
+				.asString()
+				.contains("All 6 threads", "Dispatchers.IO",
+						"make the locked method blocking, and let another bean call it on an executor");
 		}
 		openGate();
 		checkUntilBegun(9);

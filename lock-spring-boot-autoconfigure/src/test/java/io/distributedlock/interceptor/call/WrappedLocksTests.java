@@ -61,7 +61,8 @@ class WrappedLocksTests {
 		this.locks.specs = (spec) -> spec.withKey(spec.key().replace("::", "acme-"));
 		assertThat(failureOf(this.orders.mono(List.of("a"), Mono.just("paid")))).hasMessageContaining("'::acme-a'")
 			.hasMessageContaining("'::a'")
-			.hasMessageContaining("must not change the keys");
+			.hasMessageContainingAll("must not change the keys",
+					"write the whole key in all code that takes this lock");
 		assertThat(failureOf(this.orders.flux(List.of("b", "c"), Flux.just("paid")).next()))
 			.isInstanceOf(IllegalStateException.class);
 		awaitFree("acme-a", "acme-b", "acme-c");
