@@ -1,0 +1,8 @@
+package io.distributedlock.interceptor.remedies;
+
+import org.springframework.scheduling.annotation.EnableScheduling;
+
+@EnableScheduling
+class Scheduling {
+
+}
