@@ -143,7 +143,7 @@ class InvalidDefinitionsTests extends AbstractDefinitionsTests {
 		assertThatDefinitionIsRefused(LongTtl.class).satisfies((ex) -> {
 			assertThat(ex.getProblem())
 				.isEqualTo("Its ttl is PT20S, but the store keeps no lock for longer than PT19S.");
-			assertThat(ex.getAction()).isEqualTo("Shorten it, or raise 'distributed-lock.redlock.max-ttl'. "
+			assertThat(ex.getAction()).isEqualTo("Shorten it, or raise 'distributed-lock.redlock.max-ttl' in all programs that use these nodes. "
 					+ "After each start, a node does not vote for that long.");
 		});
 		assertThatDefinitionIsRefused(LongMinHold.class)

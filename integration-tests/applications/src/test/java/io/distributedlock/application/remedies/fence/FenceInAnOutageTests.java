@@ -30,7 +30,7 @@ class FenceInAnOutageTests {
 			.withBean(Shop.class)
 			.run((context) -> assertThat(context).getFailure()
 				.hasStackTraceContaining("It is fenced, but with PROCEED_UNLOCKED")
-				.hasStackTraceContaining("a row lock"));
+				.hasStackTraceContaining("docs/overload.md#selling-without-redis"));
 		assertThat(Files.readString(RecipesDocument.DOCS.resolve("overload.md")))
 			.contains("let **every writer** take a row lock instead", "first deploy the row lock beside it");
 	}
