@@ -22,10 +22,10 @@ import org.springframework.mock.env.MockEnvironment;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Tests for {@link PropertyWarnings} and {@link PropertyNames}.
+ * Tests for {@link PropertyMistakes} and {@link PropertyNames}.
  */
 @ExtendWith(OutputCaptureExtension.class)
-class PropertyWarningsTests {
+class PropertyMistakesTests {
 
 	private final MockEnvironment environment = new MockEnvironment();
 
@@ -75,7 +75,7 @@ class PropertyWarningsTests {
 	@Tag("full")
 	void namesTheNearestPropertyButNotTheValue(String written, String meant, CapturedOutput output) {
 		set(written, "secret");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(output)
 			.containsOnlyOnce("Unknown property '%s' has no effect. Did you mean '%s'?".formatted(written, meant))
 			.doesNotContain("secret");
@@ -89,7 +89,7 @@ class PropertyWarningsTests {
 			"DISTRIBUTEDLOCK_REDLOCK_NODES_0_URI", "DISTRIBUTED_LOCK_REDLOCK_NODES" })
 	void isSilentAboutEverySpellingThatHasAnEffect(String written, CapturedOutput output) {
 		set(written, "700");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(Binder.get(this.environment).bind("distributed-lock", DistributedLockProperties.class).isBound())
 			.isTrue();
 		assertThat(output).doesNotContain("Unknown property");
@@ -107,7 +107,7 @@ class PropertyWarningsTests {
 					""")
 	void explainsBothMeaningsOfATimeout(String written, String waitTime, String ttl, CapturedOutput output) {
 		set(written, "10s");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(output).contains("'" + waitTime + "' (how long a caller waits", "'" + ttl + "' (how long a lock");
 	}
 
@@ -115,7 +115,7 @@ class PropertyWarningsTests {
 	@ValueSource(strings = { "max-time", "max-age", "period", "redis.timeout" })
 	void neverGuessesMaxHold(String written, CapturedOutput output) {
 		set("distributed-lock." + written, "10s");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(output).contains("Unknown property").doesNotContain("max-hold");
 	}
 
@@ -132,7 +132,7 @@ class PropertyWarningsTests {
 			""")
 	void namesAnAttributeThatNoPropertySets(String written, String attribute, CapturedOutput output) {
 		set(written, "true");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(output).containsOnlyOnce("No property sets the attribute '%s'".formatted(attribute))
 			.doesNotContain("Did you mean");
 	}
@@ -141,7 +141,7 @@ class PropertyWarningsTests {
 	@ValueSource(strings = { "fencing", "retries", "ssl", "namespace", "redis.mode", "locks.stock.priority" })
 	void suggestsNothingIfNoPropertyIsSimilar(String written, CapturedOutput output) {
 		set("distributed-lock." + written, "true");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(output).containsOnlyOnce("has no effect. Remove it");
 	}
 
@@ -149,10 +149,10 @@ class PropertyWarningsTests {
 	@ValueSource(strings = { "\"shop:\"", "'shop:'", "\u201cshop:\u201d" })
 	void warnsOfQuotesInTheKeyPrefix(String prefix, CapturedOutput output) {
 		set("distributed-lock.key-prefix", "shop:");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(output).doesNotContain("quotes");
 		MockEnvironment quoted = new MockEnvironment().withProperty("distributed-lock.keyPrefix", prefix);
-		PropertyWarnings.report(quoted);
+		PropertyMistakes.report(quoted);
 		assertThat(output).containsOnlyOnce("are part of the prefix");
 	}
 
@@ -161,7 +161,7 @@ class PropertyWarningsTests {
 		set("distributed-lock.redlock.nodes[4].uri", "redis://127.0.0.1:1");
 		set("DISTRIBUTEDLOCK_REDLOCK_NODES", "redis://127.0.0.1:2");
 		set("distributed-cache.ttl", "1s");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(output).doesNotContain("Unknown property");
 	}
 
@@ -178,7 +178,7 @@ class PropertyWarningsTests {
 		set("distributed-lock.ttl", "5000");
 		set("distributed-lock.wait-time", "0");
 		set("distributed-lock.max-hold", "1m30s");
-		PropertyWarnings.report(this.environment);
+		PropertyMistakes.report(this.environment);
 		assertThat(output).containsOnlyOnce("has no unit").contains("The property 'distributed-lock.ttl'");
 	}
 

@@ -41,9 +41,9 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
  * @hidden
  */
 @InternalApi
-public final class PropertyWarnings {
+public final class PropertyMistakes {
 
-	private static final PrintableLog logger = PrintableLog.of(PropertyWarnings.class);
+	private static final PrintableLog logger = PrintableLog.of(PropertyMistakes.class);
 
 	private static final String PREFIX = PropertyNames.letters(PropertyValues.PREFIX);
 
@@ -66,14 +66,14 @@ public final class PropertyWarnings {
 	 */
 	private final Map<ConfigurationPropertyName, String> withoutUnit = new LinkedHashMap<>();
 
-	private PropertyWarnings() {
+	private PropertyMistakes() {
 	}
 
 	public static void report(ConfigurableEnvironment environment) {
-		PropertyWarnings warnings = new PropertyWarnings();
-		warnings.bind(environment);
-		environment.getPropertySources().forEach(warnings::check);
-		warnings.withoutUnit.forEach(PropertyWarnings::refuseWithoutUnit);
+		PropertyMistakes mistakes = new PropertyMistakes();
+		mistakes.bind(environment);
+		environment.getPropertySources().forEach(mistakes::check);
+		mistakes.withoutUnit.forEach(PropertyMistakes::refuseWithoutUnit);
 	}
 
 	private static void refuseWithoutUnit(ConfigurationPropertyName name, String number) {
@@ -87,7 +87,7 @@ public final class PropertyWarnings {
 
 			@Override
 			public <T> Bindable<T> onStart(ConfigurationPropertyName name, Bindable<T> target, BindContext context) {
-				PropertyWarnings.this.read.add(name);
+				PropertyMistakes.this.read.add(name);
 				return target;
 			}
 
@@ -98,7 +98,7 @@ public final class PropertyWarnings {
 				if (result instanceof Duration && property != null) {
 					String text = environment.resolvePlaceholders(property.getValue().toString()).strip();
 					if (DurationUnits.looksLikeSeconds(text)) {
-						PropertyWarnings.this.withoutUnit.put(name, text);
+						PropertyMistakes.this.withoutUnit.put(name, text);
 					}
 					else {
 						values.checkUnit("The property '%s'".formatted(name), text);

@@ -8,13 +8,13 @@ import io.distributedlock.internal.Warnings;
 import org.springframework.transaction.IllegalTransactionStateException;
 
 /**
- * Reports that the holder of a lock may use data that was read before the lock. Depending
- * on the settings, it logs one warning for each method and cause, or refuses the lock. A
- * semaphore protects no data, so it is never blamed for that.
+ * Reports the problems of a lock that is taken inside a transaction or persistence context:
+ * stale data, a connection that waiters keep, and the cost of the reload. It warns once for
+ * each method and cause, or refuses the lock. A semaphore is never blamed for stale data.
  */
-final class StaleReadReports {
+final class InnerLockReports {
 
-	private static final PrintableLog logger = PrintableLog.of(StaleReadReports.class);
+	private static final PrintableLog logger = PrintableLog.of(InnerLockReports.class);
 
 	/**
 	 * Bounds the warnings of an application that creates lock names at run time.
@@ -27,7 +27,7 @@ final class StaleReadReports {
 
 	private final boolean refuse;
 
-	StaleReadReports(boolean refuse) {
+	InnerLockReports(boolean refuse) {
 		this.refuse = refuse;
 	}
 
