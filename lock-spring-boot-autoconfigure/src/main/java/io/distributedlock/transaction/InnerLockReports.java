@@ -8,9 +8,10 @@ import io.distributedlock.internal.Warnings;
 import org.springframework.transaction.IllegalTransactionStateException;
 
 /**
- * Reports the problems of a lock that is taken inside a transaction or persistence context:
- * stale data, a connection that waiters keep, and the cost of the reload. It warns once for
- * each method and cause, or refuses the lock. A semaphore is never blamed for stale data.
+ * Reports the problems of a lock that is taken inside a transaction or persistence
+ * context: stale data, a connection that waiters keep, and the cost of the reload. It
+ * warns once for each method and cause, or refuses the lock. A semaphore is never blamed
+ * for stale data.
  */
 final class InnerLockReports {
 

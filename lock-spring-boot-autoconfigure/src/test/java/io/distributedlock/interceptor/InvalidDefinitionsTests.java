@@ -143,8 +143,9 @@ class InvalidDefinitionsTests extends AbstractDefinitionsTests {
 		assertThatDefinitionIsRefused(LongTtl.class).satisfies((ex) -> {
 			assertThat(ex.getProblem())
 				.isEqualTo("Its ttl is PT20S, but the store keeps no lock for longer than PT19S.");
-			assertThat(ex.getAction()).isEqualTo("Shorten it, or raise 'distributed-lock.redlock.max-ttl' in all programs that use these nodes. "
-					+ "After each start, a node does not vote for that long.");
+			assertThat(ex.getAction()).isEqualTo(
+					"Shorten it, or raise 'distributed-lock.redlock.max-ttl' in all programs that use these nodes. "
+							+ "After each start, a node does not vote for that long.");
 		});
 		assertThatDefinitionIsRefused(LongMinHold.class)
 			.satisfies((ex) -> assertThat(ex.getProblem()).startsWith("Its minHold is PT20S, but"));
