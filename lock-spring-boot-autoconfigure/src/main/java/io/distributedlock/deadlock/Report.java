@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NoSuchElementException;
 import java.util.Set;
 
 import io.distributedlock.store.Note;
@@ -64,7 +65,7 @@ record Report(Set<String> wanted, List<Wait> waits, boolean suspects, Map<String
 			}
 			return new Report(wanted, waits, suspects, seen);
 		}
-		catch (NumberFormatException | IndexOutOfBoundsException _) {
+		catch (NumberFormatException | IndexOutOfBoundsException | NoSuchElementException _) {
 			return EMPTY;
 		}
 	}
