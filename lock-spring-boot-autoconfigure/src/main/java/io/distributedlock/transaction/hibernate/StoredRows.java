@@ -33,9 +33,10 @@ import org.springframework.jdbc.core.PreparedStatementCallback;
  * into a second session on the same connection, so mappings work as they do for the
  * application.
  * <p>
- * The second session can fail a locked call with the following mappings. Such an
- * application must set {@code distributed-lock.transaction.reload-entities=false}, and
- * load entities only inside their locks.
+ * The second session can fail a locked call with the following mappings. Load such
+ * entities only inside their locks. Set
+ * {@code distributed-lock.transaction.reload-entities=false} only once the whole
+ * application does so, because other code could then lose updates.
  * <ul>
  * <li>A filter has {@code autoEnabled = true}, and the application sets its parameter
  * instead of giving it a resolver. The second session lacks the parameter.

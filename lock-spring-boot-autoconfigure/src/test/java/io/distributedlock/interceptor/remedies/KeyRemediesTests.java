@@ -245,7 +245,7 @@ class KeyRemediesTests {
 	@Test
 	void onceForOnBothKeysCarriesTheSuccessesOver() {
 		assertThat(Path.of("../docs/annotation.md")).content(StandardCharsets.UTF_8)
-			.contains("Give both any `onceFor`, and keep them for its period.");
+			.contains("If the old lock has `onceFor`, copy it, and keep both locks for that period.");
 
 		// A mark names its class and method, so the versions are overloads
 		Versions versions = this.installation.startDespiteWarnings(Versions.class).getBean(Versions.class);

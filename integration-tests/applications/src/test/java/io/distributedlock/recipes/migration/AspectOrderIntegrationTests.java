@@ -67,7 +67,7 @@ class AspectOrderIntegrationTests {
 	void otherAspectsKeepWorkingWithTheOrdersOfTheManual() {
 		Pages.migrationSays("**Give it `@Order(Ordered.LOWEST_PRECEDENCE - 2)`, unless its order is lower.**",
 				"With the order above, use `@EnableRetry(order = Ordered.LOWEST_PRECEDENCE - 10)`.",
-				"**An aspect that picks a database or turns exceptions into results needs an order below those two**, "
+				"**An aspect that picks a database or turns exceptions into results needs a lower order than your aspect and the retries**, "
 						+ "unless it needs the transaction.");
 		start(OwnAspect.class, Ordered.LOWEST_PRECEDENCE - 10, Ordered.LOWEST_PRECEDENCE - 11);
 		assertThat(callEachMethod()).isEqualTo(Rows.CORRECT);
