@@ -489,7 +489,7 @@ public abstract class AbstractLeaseContract extends AbstractContract {
 	}
 
 	private static String newKey() {
-		return "lease-" + keys.incrementAndGet();
+		return "lease-%06d".formatted(keys.incrementAndGet());
 	}
 
 	private static <T> T get(CompletionStage<T> reply) {
