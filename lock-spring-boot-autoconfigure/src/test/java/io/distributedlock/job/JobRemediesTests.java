@@ -51,6 +51,8 @@ class JobRemediesTests {
 
 	private static final Duration PATIENCE = Duration.ofMinutes(1);
 
+	private static final Path LIMITATIONS = Path.of("../docs/reference/scheduled-jobs-limitations.md");
+
 	@AutoClose
 	private final SimulatedDeployment world = new SimulatedDeployment();
 
@@ -69,6 +71,41 @@ class JobRemediesTests {
 		Instance instance = start(RenamedJobs.class);
 		runDueJobsDuringARepair(instance);
 		assertThat(this.work.done).containsExactlyInAnyOrder("repair", "import", "export").startsWith("repair");
+	}
+
+	@Test
+	void jobWithANewNameWaitsForOtherCodeInsteadOfBeingSkipped() throws IOException {
+		Instance before = start(JobWithTheLockOfRepairs.class);
+		runDueJobsDuringARepair(before);
+		assertThat(this.work.done).containsExactly("repair");
+		assertThat(Files.readString(LIMITATIONS)).contains("To let the job wait instead, give its `@ScheduledLock` a "
+				+ "new name, and leave the other code as it is. At the start of the job, take the old lock with a "
+				+ "`waitTime` that outlasts its other holders. Use [`LockOperations`]");
+		before.context.close();
+		this.work.done.clear();
+
+		this.world.skipTo(DAY - 1);
+		Instance first = start(JobThatWaitsForRepairs.class);
+		start(JobThatWaitsForRepairs.class);
+		runDueJobsDuringARepair(first);
+		assertThat(this.work.done).containsExactly("repair", "import");
+	}
+
+	@Test
+	void jobWithANewNameRunsTwiceUnlessItIsDeployedBetweenTwoRuns() throws IOException {
+		assertThat(Files.readString(LIMITATIONS))
+			.contains("Deploy that between two runs, or an old and a new instance both run the job.");
+		Instance old = start(JobWithTheLockOfRepairs.class);
+		start(JobThatWaitsForRepairs.class);
+		this.world.until(0);
+		assertThat(this.work.done).containsExactly("import", "import");
+		this.work.done.clear();
+
+		old.context.close();
+		this.world.skipTo(DAY - 1);
+		start(JobThatWaitsForRepairs.class);
+		this.world.until(DAY);
+		assertThat(this.work.done).containsExactly("import");
 	}
 
 	@Test
@@ -135,7 +172,7 @@ class JobRemediesTests {
 		assertThatIllegalArgumentException().isThrownBy(() -> before.context.getBean(JobOperations.class).start("job"))
 			.withMessageContaining("Give only that bean a class-based proxy, as in "
 					+ "docs/reference/scheduled-jobs-limitations.md#a-jdk-proxy");
-		assertThat(Files.readString(Path.of("../docs/reference/scheduled-jobs-limitations.md")))
+		assertThat(Files.readString(LIMITATIONS))
 			.contains("annotate the job's class with `@Proxyable(ProxyType.TARGET_CLASS)`");
 		before.context.close();
 
@@ -280,6 +317,26 @@ class JobRemediesTests {
 		@ScheduledLock(name = "export")
 		void exportAll() {
 			addUnderTheOldLock("export");
+		}
+
+	}
+
+	static class JobWithTheLockOfRepairs extends Worker {
+
+		@Scheduled(cron = AT_SIX, zone = "UTC")
+		@ScheduledLock(name = "sync")
+		void importAll() {
+			this.work.add("import");
+		}
+
+	}
+
+	static class JobThatWaitsForRepairs extends Worker {
+
+		@Scheduled(cron = AT_SIX, zone = "UTC")
+		@ScheduledLock(name = "import")
+		void importAll() {
+			addUnderTheOldLock("import");
 		}
 
 	}

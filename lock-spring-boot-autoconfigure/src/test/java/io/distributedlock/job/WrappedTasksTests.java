@@ -49,7 +49,7 @@ class WrappedTasksTests {
 		assertThat(this.log.warnings()).filteredOn((warning) -> warning.contains("due times"))
 			.singleElement()
 			.asString()
-			.contains("wrapped by " + WithTenant.class.getName(), "TaskDecorator")
+			.contains("wrapped by " + WithTenant.class.getName(), "#a-wrapped-task")
 			.doesNotContain("@Order", "Call it on the thread");
 	}
 

@@ -17,6 +17,7 @@ import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.OnContention;
+import io.distributedlock.ScheduledLock;
 import io.distributedlock.testsupport.OwnLog;
 import org.aspectj.lang.ProceedingJoinPoint;
 import org.aspectj.lang.annotation.Around;
@@ -286,6 +287,26 @@ class KeyRemediesTests {
 			.isFalse();
 	}
 
+	@Test
+	void keyOfAJobIsWrittenOutInAllCodeWithThatLock() {
+		ApplicationContext before = this.installation.start(TenantPrefix.class, StockTaking.class, Stock.class);
+		assertThatIllegalStateException().isThrownBy(() -> before.getBean(StockTaking.class).count("tea"))
+			.withMessageEndingWith("Leave the keys of this lock name unchanged, and write the whole key in all code "
+					+ "that takes this lock.");
+
+		ApplicationContext instance = this.installation.start(TenantStockTaking.class, TenantSales.class, Stock.class);
+		TenantStockTaking job = instance.getBean(TenantStockTaking.class);
+		TenantSales sales = instance.getBean(TenantSales.class);
+		assertThat(this.journal.excludes(() -> job.count("acme", "tea"), () -> sales.refill("acme", "tea"))).isTrue();
+		assertThat(this.journal.excludes(() -> job.count("acme", "rice"), () -> sales.refill("globex", "rice")))
+			.as("excludes another tenant")
+			.isFalse();
+		assertThat(this.journal.excludes(() -> job.count("acme", "salt"),
+				() -> instance.getBean(Stock.class).refill("salt")))
+			.as("excludes code whose key still lacks the tenant")
+			.isFalse();
+	}
+
 	static class OnceWithoutKey {
 
 		@DistributedLock(name = "stock", onceFor = "1h", onContention = OnContention.FALLBACK, fallback = "decline")
@@ -550,6 +571,23 @@ class KeyRemediesTests {
 		@Around("execution(* io.distributedlock.LockOperations.*cquire(..)) && args(spec)")
 		Object prefix(ProceedingJoinPoint call, LockSpec spec) throws Throwable {
 			return call.proceed(new Object[] { LockSpec.ofKey("acme-" + spec.key().replace("::", "-")) });
+		}
+
+	}
+
+	static class StockTaking {
+
+		@ScheduledLock(name = "stock", key = "#sku")
+		void count(String sku) {
+		}
+
+	}
+
+	static class TenantStockTaking extends Writer {
+
+		@ScheduledLock(name = "stock", key = "#tenant + ':' + #sku")
+		void count(String tenant, String sku) {
+			this.journal.write("counted " + sku);
 		}
 
 	}
