@@ -144,8 +144,8 @@ class InvalidDefinitionsTests extends AbstractDefinitionsTests {
 			assertThat(ex.getProblem())
 				.isEqualTo("Its ttl is PT20S, but the store keeps no lock for longer than PT19S.");
 			assertThat(ex.getAction()).isEqualTo(
-					"Shorten it, or raise 'distributed-lock.redlock.max-ttl' in all programs that use these nodes. "
-							+ "After each start, a node does not vote for that long.");
+					"Shorten it, or raise 'distributed-lock.redlock.max-ttl' in all programs that use these nodes, "
+							+ "and restart no node meanwhile. After each start, a node does not vote for that long.");
 		});
 		assertThatDefinitionIsRefused(LongMinHold.class)
 			.satisfies((ex) -> assertThat(ex.getProblem()).startsWith("Its minHold is PT20S, but"));

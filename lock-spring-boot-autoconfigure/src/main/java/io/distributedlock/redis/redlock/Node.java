@@ -521,7 +521,8 @@ final class Node {
 
 	static String describe(Throwable failure) {
 		return (failure instanceof TimeoutException || failure instanceof RedisCommandTimeoutException)
-				? "the handshake timed out; raise 'distributed-lock.response-timeout' if the node is far away"
+				? "the handshake timed out; if the node is far away, raise 'distributed-lock.response-timeout' as in "
+						+ "docs/reference/redis-limitations.md#redlock"
 				: Futures.message(failure);
 	}
 

@@ -5,6 +5,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
@@ -21,8 +22,6 @@ final class RestartHidingProxy implements RedisEndpoint, AutoCloseable {
 
 	private static final Pattern UPTIME = Pattern.compile("(?<=uptime_in_seconds:)\\d+\r\nuptime_in_days:0");
 
-	private static final String DAY = "86400";
-
 	private final ServerSocket listener;
 
 	private final ExecutorService threads = Executors.newCachedThreadPool();
@@ -31,7 +30,7 @@ final class RestartHidingProxy implements RedisEndpoint, AutoCloseable {
 
 	private volatile int target;
 
-	private volatile boolean longUptime;
+	private volatile Duration uptime;
 
 	RestartHidingProxy(RedisEndpoint server) throws IOException {
 		this.listener = new ServerSocket(0, 50, InetAddress.getByName(host()));
@@ -54,7 +53,15 @@ final class RestartHidingProxy implements RedisEndpoint, AutoCloseable {
 	 * @return this proxy
 	 */
 	RestartHidingProxy withLongUptime() {
-		this.longUptime = true;
+		return withUptime(Duration.ofDays(1));
+	}
+
+	/**
+	 * Let the server seem to have been up for a given time.
+	 * @return this proxy
+	 */
+	RestartHidingProxy withUptime(Duration uptime) {
+		this.uptime = uptime;
 		return this;
 	}
 
@@ -86,11 +93,12 @@ final class RestartHidingProxy implements RedisEndpoint, AutoCloseable {
 		byte[] buffer = new byte[65_536];
 		for (int length = 0; length >= 0; length = server.getInputStream().read(buffer)) {
 			String replies = new String(buffer, 0, length, StandardCharsets.ISO_8859_1);
-			if (this.longUptime) {
+			if (this.uptime != null) {
+				String seconds = Long.toString(this.uptime.toSeconds());
 				// The digits take the place of the next line, so that the reply keeps its
 				// length
 				replies = UPTIME.matcher(replies)
-					.replaceAll((uptime) -> "0".repeat(uptime.group().length() - DAY.length()) + DAY);
+					.replaceAll((real) -> "0".repeat(real.group().length() - seconds.length()) + seconds);
 			}
 			client.getOutputStream().write(replies.getBytes(StandardCharsets.ISO_8859_1));
 		}
