@@ -3,8 +3,10 @@ package io.distributedlock.autoconfigure;
 import java.time.Duration;
 import java.util.List;
 
+import io.distributedlock.DuplicateCallException;
 import io.distributedlock.LockException;
 import io.distributedlock.LockNotAcquiredException;
+import io.distributedlock.LockStoreUnavailableException;
 import io.distributedlock.testsupport.OwnLog;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -66,6 +68,20 @@ class CatchAllHandlerCheckTests {
 	}
 
 	@Test
+	void handlerForEachExceptionLeavesOtherFailuresToTheCatchAll() {
+		assertStatus(500, Orders.class, CatchAll.class);
+		assertThat(warnings()).singleElement()
+			.asString()
+			.contains("Add a handler to its class for each of these exceptions: LockNotAcquiredException, "
+					+ "DuplicateCallException, LockStoreUnavailableException.");
+
+		assertStatus("/busy", 423, Orders.class, CatchAllAndEach.class);
+		assertStatus("/down", 503, Orders.class, CatchAllAndEach.class);
+		assertStatus("/broken", 500, Orders.class, CatchAllAndEach.class);
+		assertThat(warnings()).hasSize(1);
+	}
+
+	@Test
 	void catchAllThatAppliesToNoControllerIsNotReported() {
 		assertStatus(423, Orders.class, CatchAllElsewhere.class);
 		assertThat(warnings()).isEmpty();
@@ -94,12 +110,16 @@ class CatchAllHandlerCheckTests {
 	}
 
 	private void assertStatus(int expected, Class<?>... beans) {
+		assertStatus("/busy", expected, beans);
+	}
+
+	private void assertStatus(String path, int expected, Class<?>... beans) {
 		new WebApplicationContextRunner().withPropertyValues("distributed-lock.web.busy-status=423")
 			.withUserConfiguration(beans)
 			.withUserConfiguration(LockWebConfiguration.class)
 			.run((context) -> MockMvcBuilders.webAppContextSetup(context)
 				.build()
-				.perform((servlet) -> new MockHttpServletRequest(servlet, "GET", "/busy"))
+				.perform((servlet) -> new MockHttpServletRequest(servlet, "GET", path))
 				.andExpect(status().is(expected)));
 	}
 
@@ -114,6 +134,16 @@ class CatchAllHandlerCheckTests {
 		@GetMapping("/busy")
 		void busy() {
 			throw new LockNotAcquiredException("order::42", Duration.ZERO, null);
+		}
+
+		@GetMapping("/down")
+		void down() {
+			throw new LockStoreUnavailableException("Redis is down", null);
+		}
+
+		@GetMapping("/broken")
+		void broken() {
+			throw new IllegalStateException("The order is broken");
 		}
 
 	}
@@ -184,6 +214,26 @@ class CatchAllHandlerCheckTests {
 		@ExceptionHandler
 		ResponseEntity<Void> lock(LockException ex) {
 			return ResponseEntity.status(429).build();
+		}
+
+	}
+
+	@RestControllerAdvice
+	static class CatchAllAndEach extends CatchAll {
+
+		@ExceptionHandler
+		ResponseEntity<Void> busy(LockNotAcquiredException ex) {
+			return ResponseEntity.status(423).build();
+		}
+
+		@ExceptionHandler
+		ResponseEntity<Void> duplicate(DuplicateCallException ex) {
+			return ResponseEntity.status(409).build();
+		}
+
+		@ExceptionHandler
+		ResponseEntity<Void> down(LockStoreUnavailableException ex) {
+			return ResponseEntity.status(503).build();
 		}
 
 	}

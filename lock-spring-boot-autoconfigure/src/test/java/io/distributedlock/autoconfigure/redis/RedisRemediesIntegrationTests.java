@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 
 import io.distributedlock.DistributedLock;
 import io.distributedlock.DuplicateCallException;
@@ -15,22 +16,34 @@ import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.ScheduledLock;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.autoconfigure.FailureAnalyses;
+import io.distributedlock.testsupport.FaultProxy;
 import io.distributedlock.testsupport.OwnLog;
+import io.distributedlock.testsupport.Patience;
 import io.distributedlock.testsupport.RedisServerProcess;
 import io.distributedlock.testsupport.RedisServerTest;
+import io.distributedlock.testsupport.ReplicatedRedis;
 import io.distributedlock.testsupport.SharedRedis;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.beans.factory.annotation.Value;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.cache.autoconfigure.CacheAutoConfiguration;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.cache.CacheManager;
+import org.springframework.cache.annotation.CacheEvict;
+import org.springframework.cache.annotation.Cacheable;
+import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -44,6 +57,7 @@ import org.springframework.scheduling.annotation.Scheduled;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 /**
@@ -148,6 +162,99 @@ class RedisRemediesIntegrationTests {
 		}
 	}
 
+	@ParameterizedTest
+	@CsvSource({ "redis, 4", "simple, 3", "caffeine, 3" })
+	void cacheOfAnotherInstanceIsStaleUnderTheLockUnlessItStaysInRedis(String type, int seenPrice) {
+		assertThatException().isThrownBy(() -> start(Prices.class))
+			.withMessageContaining("Set 'spring.cache.type' to 'redis' to leave the caches there, or to 'simple' or "
+					+ "'caffeine' to give each instance its own, which can be stale even under a lock");
+
+		AtomicInteger row = new AtomicInteger(3);
+		Prices here = start(Prices.class, "spring.cache.type=" + type).getBean(Prices.class);
+		Prices there = start(Prices.class, "spring.cache.type=" + type).getBean(Prices.class);
+		assertThat(there.read("pear", row)).isEqualTo(3);
+		here.raise("pear", row);
+		assertThat(here.read("pear", row)).isEqualTo(4);
+		assertThat(there.read("pear", row)).isEqualTo(seenPrice);
+	}
+
+	@Test
+	void storeInMemoryHasTheCostsThatTheRefusalNames() {
+		new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(DistributedLockAutoConfiguration.class))
+			.run((context) -> assertThat(FailureAnalyses.analyze(context).getAction())
+				.endsWith("Only for tests and local runs, set 'distributed-lock.store' to 'memory': those locks "
+						+ "exclude no other instance, and a restart forgets their onceFor marks."));
+
+		ConfigurableApplicationContext local = start("distributed-lock.store=memory");
+		Shop shop = local.getBean(Shop.class);
+		shop.ship(7);
+		assertThatExceptionOfType(DuplicateCallException.class).isThrownBy(() -> shop.ship(7));
+		assertThat(excludeEachOther(local, start("distributed-lock.store=memory"))).isFalse();
+		local.close();
+		assertThat(start("distributed-lock.store=memory").getBean(Shop.class).ship(7)).isEqualTo("shipped 7");
+	}
+
+	@Test
+	void instanceThatNamesThePrimaryInsteadOfAReplicaExcludesTheOthers() {
+		try (ReplicatedRedis servers = ReplicatedRedis.start()) {
+			String database = "spring.data.redis.database=3";
+			String primary = "spring.data.redis.port=" + servers.master().port();
+			ApplicationContext other = start(database, primary);
+			ConfigurableApplicationContext before = start(database,
+					"spring.data.redis.port=" + servers.replica().port(), "distributed-lock.response-timeout=2s");
+			assertWarning("READONLY",
+					"If this lasts and 'spring.data.redis.host' is a replica, name the primary instead. If it leads");
+			before.close();
+
+			assertThat(excludeEachOther(other, start(database, primary))).isTrue();
+			ApplicationContext withAllNodes = start(database,
+					"spring.data.redis.masterreplica.nodes=127.0.0.1:%d,127.0.0.1:%d".formatted(servers.master().port(),
+							servers.replica().port()));
+			assertThat(excludeEachOther(other, withAllNodes)).as("a list of nodes keeps the locks in their database")
+				.isFalse();
+			stopInstances();
+		}
+	}
+
+	@ParameterizedTest
+	@Tag("nightly")
+	@CsvSource({ "3900ms, true", "20s, false" })
+	void holderOutlastsASilentConnectionOnlyIfTheResponseTimeoutIsAsShortAsAdvised(String timeout, boolean outlasts)
+			throws IOException {
+		LockSpec stock = LockSpec.of("stock", 1).withTtl(Duration.ofSeconds(8));
+		assertThat(failureOnASlowRedis(stock)).hasMessageEndingWith("If it is only slow, raise "
+				+ "'distributed-lock.response-timeout', but keep it below half of the shortest ttl. "
+				+ "See docs/reference/redis-limitations.md#a-distant-redis.");
+		assertThat(Files.readString(Path.of("../docs/reference/redis-limitations.md")))
+			.contains("Keep `response-timeout` below half of your shortest `ttl`.");
+
+		try (FaultProxy network = new FaultProxy(this.redis)) {
+			LockOperations locks = start("spring.data.redis.port=" + network.port(),
+					"distributed-lock.response-timeout=" + timeout, "distributed-lock.release-timeout=1s")
+				.getBean(LockOperations.class);
+			LockLease lease = locks.acquireAsync(stock.withKey(2).withReleaseAtStop(true)).join();
+			long end = System.nanoTime() + Duration.ofSeconds(8).toNanos();
+			network.silence((request) -> true);
+			Patience.await().until(() -> System.nanoTime() - end > 0);
+			assertThat(lease.isHeld()).isEqualTo(outlasts);
+			network.reset();
+			stopInstances();
+		}
+	}
+
+	private Throwable failureOnASlowRedis(LockSpec lock) {
+		try (FaultProxy network = new FaultProxy(this.redis);
+				ConfigurableApplicationContext instance = start("spring.data.redis.port=" + network.port(),
+						"distributed-lock.response-timeout=200ms")) {
+			LockOperations locks = instance.getBean(LockOperations.class);
+			locks.acquire(lock.withWaitTime(Duration.ofSeconds(30))).close();
+			network.freeze();
+			Throwable failure = catchThrowable(() -> locks.acquire(lock.withWaitTime(Duration.ZERO)));
+			network.pass();
+			return failure;
+		}
+	}
+
 	/**
 	 * Return whether the second job runs while the first one does.
 	 */
@@ -219,6 +326,24 @@ class RedisRemediesIntegrationTests {
 		@DistributedLock(name = "order", key = "#id", onceFor = "24h")
 		String ship(long id) {
 			return "shipped " + id;
+		}
+
+	}
+
+	@EnableCaching
+	@ImportAutoConfiguration(CacheAutoConfiguration.class)
+	static class Prices {
+
+		@DistributedLock(name = "price", key = "#sku")
+		@Cacheable(cacheNames = "prices", key = "#sku")
+		int read(String sku, AtomicInteger row) {
+			return row.get();
+		}
+
+		@DistributedLock(name = "price", key = "#sku")
+		@CacheEvict(cacheNames = "prices", key = "#sku")
+		void raise(String sku, AtomicInteger row) {
+			row.incrementAndGet();
 		}
 
 	}

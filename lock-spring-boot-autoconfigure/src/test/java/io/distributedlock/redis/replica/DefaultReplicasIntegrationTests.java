@@ -117,9 +117,27 @@ class DefaultReplicasIntegrationTests {
 		DocumentedUser.create(primary, "-wait");
 		RedisLockStore store = start(DocumentedUser.store(primary));
 		acquire(store);
-		assertThat(output).containsOnlyOnce(UNCONFIRMED).contains("Grant the Redis user '+wait +info'");
+		assertThat(output).containsOnlyOnce(UNCONFIRMED).contains("Grant the Redis user '+wait +info'.");
 		primary.cli("ACL", "SETUSER", DocumentedUser.NAME, "+wait", "+info");
 		Patience.await().until(() -> commandsOfALock(store, primary).contains("wait"));
+		assertThat(isFreeAfterAFailover(acquire(store))).isFalse();
+	}
+
+	@Test
+	@Tag("full")
+	void falseEndsTheWarningButAFailoverStillLosesLocks(CapturedOutput output) {
+		RedisServerProcess primary = startPrimary();
+		DocumentedUser.create(primary, "-wait");
+		acquire(start(DocumentedUser.store(primary)));
+		assertThat(output).contains(
+				"Setting 'distributed-lock.redis.wait-for-replicas' to false ends this warning, but not the risk.");
+
+		RedisLockStore store = DocumentedUser.store(primary);
+		store.setWaitForReplicas(false);
+		start(store);
+		this.redis.replica().cli("REPLICAOF", "NO", "ONE");
+		assertThat(isFreeAfterAFailover(acquire(store))).isTrue();
+		assertThat(output).containsOnlyOnce(UNCONFIRMED);
 	}
 
 	@Test
@@ -176,6 +194,29 @@ class DefaultReplicasIntegrationTests {
 				assertThat(requests).contains("WAIT 1 500");
 			});
 		}
+	}
+
+	@Test
+	@Tag("full")
+	@Tag("nightly")
+	void trueAsTheWarningAdvisesStopsLocksWhileAReplicaHangsAndLosesNoneInAFailover(CapturedOutput output) {
+		RedisServerProcess primary = startPrimary();
+		RedisLockStore byDefault = start(primary);
+		RedisLockStore strict = this.stores.store(TestStores.standalone(primary),
+				new RequiredReplicas(0, Duration.ofSeconds(2)));
+		strict.setWaitForReplicas(true);
+		start(strict);
+		this.redis.replica().pause();
+		acquire(byDefault);
+		assertThat(output).contains("With 'distributed-lock.redis.wait-for-replicas' set to true, they wait for it, "
+				+ "but all of them stop while it hangs. See docs/reference/reliability-limitations.md#stricter-settings.");
+
+		assertThat(catchThrowable(() -> acquire(strict))).hasCauseInstanceOf(LockNotReplicatedException.class);
+
+		this.redis.replica().resume();
+		ReplicatedRedis.awaitConfirmations(primary, 1);
+		String key = acquire(strict);
+		assertThat(isFreeAfterAFailover(key)).isFalse();
 	}
 
 	@Test
@@ -244,6 +285,17 @@ class DefaultReplicasIntegrationTests {
 		server.resetStats();
 		acquire(store);
 		return server.commandCalls().keySet().stream().filter((name) -> !name.equals("info")).sorted().toList();
+	}
+
+	/**
+	 * Promote the replica, and return whether another owner gets a lock there.
+	 */
+	private boolean isFreeAfterAFailover(String key) {
+		this.redis.replica().cli("REPLICAOF", "NO", "ONE");
+		LeaseRequest rival = new LeaseRequest(key, "a@host/1:random#rival", Duration.ofHours(1));
+		return start(switchedOff(this.redis.replica())).acquire(rival, false)
+			.toCompletableFuture()
+			.join() instanceof Granted;
 	}
 
 	private RedisServerProcess startPrimary() {

@@ -75,7 +75,11 @@ class DroppedRepositoriesIntegrationTests {
 	}
 
 	@Test
-	void annotatedEntityHasItsRepositoryAndTheDefaultNameOfItsTable() {
+	void annotatedEntityHasItsRepositoryAndTheDefaultNameOfItsTable(CapturedOutput output) {
+		assertThatException().isThrownBy(application(NeedsInvoices.class)::run);
+		assertThat(report(output))
+			.contains("to these entities. Unless you give it a name, their data stays where it is.");
+
 		try (ConfigurableApplicationContext context = application().run()) {
 			context.getBean(JdbcTemplate.class).execute("create table paid_receipt as select 1 id, 42 amount");
 			assertThat(context.getBean(Receipts.class).findAll()).containsExactly(new PaidReceipt(1L, 42));
