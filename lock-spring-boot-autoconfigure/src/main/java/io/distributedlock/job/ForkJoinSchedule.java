@@ -7,6 +7,7 @@ import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 
 import io.distributedlock.internal.PrintableLog;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,8 @@ enum ForkJoinSchedule {
 
 	private static final String OBJECT = Type.getDescriptor(Object.class);
 
+	private static final Set<Integer> THIS = Set.of(0);
+
 	private static final Map<Class<?>, ForkJoinSchedule> ofTaskClasses = new ConcurrentReferenceHashMap<>();
 
 	/**
@@ -52,17 +55,25 @@ enum ForkJoinSchedule {
 	}
 
 	private static ForkJoinSchedule read(Class<?> type, String calledMethod) {
-		if (type.isHidden()) {
-			return read(type, type.getName().replaceFirst("\\$\\$Lambda.*", ""), calledMethod);
-		}
-		// Any other class can have instances that are scheduled elsewhere
+		Set<ForkJoinSchedule> found = EnumSet.noneOf(ForkJoinSchedule.class);
 		Class<?> enclosing = type.isAnonymousClass() ? type.getEnclosingClass() : null;
-		return (enclosing != null) ? read(type, enclosing.getName(), Type.getInternalName(type)) : UNKNOWN;
+		if (type.isHidden()) {
+			visit(type, type.getName().replaceFirst("\\$\\$Lambda.*", ""),
+					(_) -> new Uses(calledMethod, Set.of(), found));
+		}
+		// A named class is left out, because it can have instances that are scheduled
+		// elsewhere
+		else if (enclosing != null) {
+			String task = Type.getInternalName(type);
+			visit(type, enclosing.getName(), (_) -> new Uses(task, Set.of(), found));
+			// The task may also schedule itself
+			visit(type, type.getName(), (method) -> new Uses(task, method.equals("<init>") ? Set.of() : THIS, found));
+		}
+		return (found.size() == 1) ? found.iterator().next() : UNKNOWN;
 	}
 
-	private static ForkJoinSchedule read(Class<?> type, String creator, String task) {
-		Set<ForkJoinSchedule> found = EnumSet.noneOf(ForkJoinSchedule.class);
-		try (InputStream content = type.getResourceAsStream("/" + creator.replace('.', '/') + ".class")) {
+	private static void visit(Class<?> neighbour, String className, Function<String, MethodVisitor> ofMethod) {
+		try (InputStream content = neighbour.getResourceAsStream("/" + className.replace('.', '/') + ".class")) {
 			// A native image has no class files
 			if (content != null) {
 				new ClassReader(content).accept(new ClassVisitor(SpringAsmInfo.ASM_VERSION) {
@@ -70,7 +81,7 @@ enum ForkJoinSchedule {
 					@Override
 					public MethodVisitor visitMethod(int access, String name, String descriptor,
 							@Nullable String signature, String @Nullable [] exceptions) {
-						return new Uses(task, found);
+						return ofMethod.apply(name);
 					}
 
 				}, ClassReader.SKIP_DEBUG | ClassReader.SKIP_FRAMES);
@@ -79,7 +90,6 @@ enum ForkJoinSchedule {
 		catch (IOException ex) {
 			PrintableLog.of(ForkJoinSchedule.class).debug("The schedule of a task is unknown", ex);
 		}
-		return (found.size() == 1) ? found.iterator().next() : UNKNOWN;
 	}
 
 	/**
@@ -95,13 +105,16 @@ enum ForkJoinSchedule {
 
 		private final Set<ForkJoinSchedule> found;
 
-		private final Set<Integer> variables = new HashSet<>();
+		private final Set<Integer> variables;
 
 		private boolean onStack;
 
-		Uses(String task, Set<ForkJoinSchedule> found) {
+		private boolean onStackBeforeLoad;
+
+		Uses(String task, Set<Integer> variables, Set<ForkJoinSchedule> found) {
 			super(SpringAsmInfo.ASM_VERSION);
 			this.task = task;
+			this.variables = new HashSet<>(variables);
 			this.found = found;
 		}
 
@@ -116,11 +129,7 @@ enum ForkJoinSchedule {
 		public void visitMethodInsn(int opcode, String owner, String name, String descriptor, boolean isInterface) {
 			String parameters = descriptor.substring(0, descriptor.indexOf(')'));
 			if (parameters.contains(RUNNABLE) || parameters.contains(OBJECT)) {
-				use(switch (name) {
-					case "scheduleAtFixedRate", "scheduleWithFixedDelay" -> REPEATING;
-					case "schedule" -> ONCE;
-					default -> UNKNOWN;
-				});
+				use(scheduleOf(owner, name));
 			}
 			this.onStack |= name.equals("<init>") && owner.equals(this.task);
 		}
@@ -131,6 +140,7 @@ enum ForkJoinSchedule {
 				this.variables.add(variable);
 				this.onStack = false;
 			}
+			this.onStackBeforeLoad = this.onStack;
 			this.onStack |= opcode == Opcodes.ALOAD && this.variables.contains(variable);
 		}
 
@@ -138,6 +148,10 @@ enum ForkJoinSchedule {
 		public void visitFieldInsn(int opcode, String owner, String name, String descriptor) {
 			if (opcode == Opcodes.PUTFIELD || opcode == Opcodes.PUTSTATIC) {
 				use(UNKNOWN);
+			}
+			else if (opcode == Opcodes.GETFIELD && owner.equals(this.task)) {
+				// The task was loaded only to read one of its fields
+				this.onStack = this.onStackBeforeLoad;
 			}
 		}
 
@@ -147,6 +161,17 @@ enum ForkJoinSchedule {
 					|| (opcode >= Opcodes.POP && opcode <= Opcodes.SWAP)) {
 				use(UNKNOWN);
 			}
+		}
+
+		private static ForkJoinSchedule scheduleOf(String owner, String method) {
+			if (!owner.startsWith("java/util/concurrent/") && !owner.startsWith("org/springframework/scheduling/")) {
+				return UNKNOWN;
+			}
+			return switch (method) {
+				case "scheduleAtFixedRate", "scheduleWithFixedDelay" -> REPEATING;
+				case "schedule" -> ONCE;
+				default -> UNKNOWN;
+			};
 		}
 
 		private void use(ForkJoinSchedule schedule) {

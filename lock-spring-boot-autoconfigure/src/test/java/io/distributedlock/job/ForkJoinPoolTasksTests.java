@@ -114,7 +114,17 @@ class ForkJoinPoolTasksTests {
 	}
 
 	static Stream<Named<Scheduling>> taskThatMayRunOnceIsNeverSkipped() {
-		return Stream.of(task("scheduled by another method", (pool, jobs) -> later(pool, () -> jobs.report())),
+		return Stream.of(
+				task("scheduled by another method", (pool, jobs) -> scheduleAtFixedRate(pool, () -> jobs.report())),
+				task("repeating, and scheduled by itself", (pool, jobs) -> pool.scheduleAtFixedRate(new Runnable() {
+
+					@Override
+					public void run() {
+						jobs.report();
+						pool.schedule(this, 1, TimeUnit.HOURS);
+					}
+
+				}, 0, 1, TimeUnit.HOURS)),
 				task("named class", (pool, jobs) -> pool.schedule(new Report(jobs), 0, TimeUnit.HOURS)),
 				task("once, and later repeatedly", (pool, jobs) -> {
 					Runnable task = () -> jobs.report();
@@ -127,7 +137,10 @@ class ForkJoinPoolTasksTests {
 				}));
 	}
 
-	private static void later(ForkJoinPool pool, Runnable task) {
+	/**
+	 * Runs the task once, whatever the name suggests.
+	 */
+	private static void scheduleAtFixedRate(ForkJoinPool pool, Runnable task) {
 		pool.schedule(task, 0, TimeUnit.HOURS);
 	}
 
