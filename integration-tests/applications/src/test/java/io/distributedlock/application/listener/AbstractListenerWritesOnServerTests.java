@@ -30,6 +30,16 @@ abstract class AbstractListenerWritesOnServerTests extends ListenerWritesIntegra
 	}
 
 	@Test
+	void codeThatMayNotWriteLeavesTheWorkOfAnEarlierListenerAlone() {
+		afterCommit(() -> {
+			credit();
+			afterCommit(ledger(), () -> this.wallets.bare(this::stored));
+			assertThat(stored()).isZero();
+		});
+		assertThat(stored()).isOne();
+	}
+
+	@Test
 	void commitOfTheListenersOwnWorkCausesTheWarning(CapturedOutput output) {
 		afterCommit(() -> this.wallets.watched(this::credit));
 		assertThat(output).doesNotContain("Wallets.watched has joined");

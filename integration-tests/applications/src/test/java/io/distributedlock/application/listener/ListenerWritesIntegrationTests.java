@@ -163,11 +163,11 @@ class ListenerWritesIntegrationTests {
 
 	@Test
 	void writeIsCommittedBeforeTheReleaseAlthoughTheLastEventIsOfAnotherManager() {
-		TransactionTemplate ledger = new TransactionTemplate(
-				this.context.getBean("ledger", JdbcTransactionManager.class));
-		afterCommit(() -> afterCommit(ledger, () -> {
+		afterCommit(() -> afterCommit(ledger(), () -> {
 			this.wallets.joined(this::credit);
 			assertThat(stored()).isOne();
+			this.wallets.bare(this::credit);
+			assertThat(stored()).isEqualTo(2);
 		}));
 	}
 
@@ -292,7 +292,7 @@ class ListenerWritesIntegrationTests {
 		afterCommit(this.transaction, code);
 	}
 
-	private void afterCommit(TransactionTemplate transaction, Runnable code) {
+	void afterCommit(TransactionTemplate transaction, Runnable code) {
 		AtomicReference<Throwable> failure = new AtomicReference<>(new AssertionError("The listener has not run"));
 		transaction.executeWithoutResult(
 				(status) -> this.context.publishEvent(new Completed(() -> failure.set(catchThrowable(code::run)))));
@@ -305,6 +305,10 @@ class ListenerWritesIntegrationTests {
 	 */
 	private void afterChain(int events, Runnable code) {
 		afterCommit(newTransaction(), (events > 1) ? () -> afterChain(events - 1, code) : code);
+	}
+
+	TransactionTemplate ledger() {
+		return new TransactionTemplate(this.context.getBean("ledger", JdbcTransactionManager.class));
 	}
 
 	TransactionTemplate newTransaction() {
