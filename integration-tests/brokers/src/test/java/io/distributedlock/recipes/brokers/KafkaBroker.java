@@ -8,6 +8,8 @@ import kafka.server.KafkaConfig;
 import kafka.server.KafkaRaftServer;
 import kafka.tools.StorageTool;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.utils.Time;
 import org.apache.kafka.common.utils.Utils;
 
@@ -48,7 +50,9 @@ final class KafkaBroker implements Broker {
 	@Override
 	public String[] properties() {
 		return new String[] { "spring.kafka.bootstrap-servers=" + address(),
-				"spring.kafka.consumer.auto-offset-reset=earliest", "spring.cloud.stream.default-binder=kafka" };
+				"spring.kafka.consumer.auto-offset-reset=earliest", "spring.cloud.stream.default-binder=kafka",
+				"spring.kafka.producer.value-serializer=" + ByteArraySerializer.class.getName(),
+				"spring.kafka.consumer.value-deserializer=" + ByteArrayDeserializer.class.getName() };
 	}
 
 	@Override
