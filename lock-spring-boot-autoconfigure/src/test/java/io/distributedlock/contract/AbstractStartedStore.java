@@ -37,7 +37,8 @@ abstract class AbstractStartedStore extends AbstractContract {
 		this.grants = new RecordedGrants((owner) -> this.store.acquire(new LeaseRequest(this.key, owner, LONG), true));
 		this.store = createStoreWithLongTurns();
 		await(this.store.start(INSTANCE, this.grants));
-		// With a fixed width, a test that appends digits cannot get the key of a later one
+		// With a fixed width, a test that appends digits cannot get the key of a later
+		// one
 		this.key = "key-%06d".formatted(keys.incrementAndGet());
 	}
 
