@@ -8,9 +8,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
+import io.distributedlock.interceptor.AdviceChain;
 
 import org.springframework.aop.Advisor;
-import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.cache.Cache;
 import org.springframework.cache.interceptor.BeanFactoryCacheOperationSourceAdvisor;
@@ -58,12 +58,10 @@ public final class CacheEvictions {
 
 	private static List<CacheInterceptor> interceptorsOf(Object bean) {
 		List<CacheInterceptor> interceptors = new ArrayList<>();
-		for (Object each = bean; each instanceof Advised proxy; each = AopProxyUtils.getSingletonTarget(proxy)) {
-			for (Advisor advisor : proxy.getAdvisors()) {
-				if (advisor instanceof BeanFactoryCacheOperationSourceAdvisor
-						&& advisor.getAdvice() instanceof CacheInterceptor caching) {
-					interceptors.add(caching);
-				}
+		for (Advisor advisor : AdviceChain.advisorsOf(bean)) {
+			if (advisor instanceof BeanFactoryCacheOperationSourceAdvisor
+					&& advisor.getAdvice() instanceof CacheInterceptor caching) {
+				interceptors.add(caching);
 			}
 		}
 		return interceptors;

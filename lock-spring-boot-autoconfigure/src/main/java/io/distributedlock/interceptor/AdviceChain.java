@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 import io.distributedlock.InternalApi;
+import org.jspecify.annotations.Nullable;
 
 import org.springframework.aop.Advisor;
 import org.springframework.aop.PointcutAdvisor;
@@ -34,14 +35,22 @@ public record AdviceChain(List<Advisor> outside, List<Advisor> inside) {
 	 * @return its chain
 	 */
 	public static AdviceChain of(Object bean) {
+		List<Advisor> all = advisorsOf(bean);
+		List<Advisor> outside = all.stream().takeWhile((each) -> !(each instanceof LockAdvisor)).toList();
+		return new AdviceChain(outside, all.stream().skip(outside.size() + 1L).toList());
+	}
+
+	/**
+	 * Return the advisors of any bean's proxies, the outermost first.
+	 */
+	public static List<Advisor> advisorsOf(@Nullable Object bean) {
 		// By identity, because comparing two advisors can create their advice
 		Set<Advisor> seen = Collections.newSetFromMap(new IdentityHashMap<>());
 		List<Advisor> all = new ArrayList<>();
 		for (Object each = bean; each instanceof Advised proxy; each = AopProxyUtils.getSingletonTarget(proxy)) {
 			Stream.of(proxy.getAdvisors()).filter(seen::add).forEach(all::add);
 		}
-		List<Advisor> outside = all.stream().takeWhile((each) -> !(each instanceof LockAdvisor)).toList();
-		return new AdviceChain(outside, all.stream().skip(outside.size() + 1L).toList());
+		return all;
 	}
 
 	/**
