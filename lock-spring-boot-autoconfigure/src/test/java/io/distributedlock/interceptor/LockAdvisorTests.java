@@ -3,6 +3,7 @@ package io.distributedlock.interceptor;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
+import io.distributedlock.testsupport.EmptyTransactions;
 import io.distributedlock.testsupport.NeedsSpringBoot4;
 import org.junit.jupiter.api.Test;
 
@@ -26,7 +27,6 @@ import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
-import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.DefaultTransactionStatus;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -196,17 +196,12 @@ class LockAdvisorTests {
 	}
 
 	@SuppressWarnings("serial")
-	static class RecordingTransactionManager extends AbstractPlatformTransactionManager {
+	static class RecordingTransactionManager extends EmptyTransactions {
 
 		private final RecordingLocks locks;
 
 		RecordingTransactionManager(RecordingLocks locks) {
 			this.locks = locks;
-		}
-
-		@Override
-		protected Object doGetTransaction() {
-			return this;
 		}
 
 		@Override

@@ -15,6 +15,7 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
 import io.distributedlock.engine.LockTemplate;
+import io.distributedlock.testsupport.EmptyTransactions;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
@@ -42,9 +43,6 @@ import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
-import org.springframework.transaction.TransactionDefinition;
-import org.springframework.transaction.support.AbstractPlatformTransactionManager;
-import org.springframework.transaction.support.DefaultTransactionStatus;
 import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.web.context.support.HttpRequestHandlerServlet;
 
@@ -143,9 +141,9 @@ class TaskEndsTests {
 
 	@Test
 	void transactionAroundAListenerStaysGuarded() {
-		this.contextRunner.withBean(Worker.class).withBean(Transactions.class).run((context) -> {
+		this.contextRunner.withBean(Worker.class).withBean(EmptyTransactions.class).run((context) -> {
 			Throttle throttle = context.getBean(Throttle.class);
-			TransactionTemplate transaction = new TransactionTemplate(context.getBean(Transactions.class));
+			TransactionTemplate transaction = new TransactionTemplate(context.getBean(EmptyTransactions.class));
 			assertThatExceptionOfType(LockLostException.class).isThrownBy(
 					() -> transaction.executeWithoutResult((status) -> context.getBean(Worker.class).listen(throttle)));
 			throttle.locks.ensureNoneLost();
@@ -260,27 +258,6 @@ class TaskEndsTests {
 	@Retention(RetentionPolicy.RUNTIME)
 	@MessageMapping
 	@interface QueueListener {
-
-	}
-
-	static class Transactions extends AbstractPlatformTransactionManager {
-
-		@Override
-		protected Object doGetTransaction() {
-			return new Object();
-		}
-
-		@Override
-		protected void doBegin(Object transaction, TransactionDefinition definition) {
-		}
-
-		@Override
-		protected void doCommit(DefaultTransactionStatus status) {
-		}
-
-		@Override
-		protected void doRollback(DefaultTransactionStatus status) {
-		}
 
 	}
 

@@ -9,6 +9,7 @@ import io.distributedlock.LockSpec;
 import io.distributedlock.engine.LockSettings;
 import io.distributedlock.engine.LockTemplate;
 import io.distributedlock.memory.MemoryLockStore;
+import io.distributedlock.testsupport.EmptyTransactions;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -16,11 +17,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.TransactionSystemException;
-import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.DefaultTransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -221,21 +220,9 @@ class TransactionEndTests {
 
 	}
 
-	/**
-	 * Transactions without resources.
-	 */
-	private static final class Transactions extends AbstractPlatformTransactionManager {
+	private static final class Transactions extends EmptyTransactions {
 
 		private boolean fails;
-
-		@Override
-		protected Object doGetTransaction() {
-			return new Object();
-		}
-
-		@Override
-		protected void doBegin(Object transaction, TransactionDefinition definition) {
-		}
 
 		@Override
 		protected void doCommit(DefaultTransactionStatus status) {
