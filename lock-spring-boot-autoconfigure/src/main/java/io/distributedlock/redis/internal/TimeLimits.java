@@ -7,13 +7,12 @@ import io.distributedlock.InternalApi;
 /**
  * The time limits of the connections for locks, derived from the response timeout.
  *
- * @param reply how long a reply may take; at least two seconds, as impatient callers are
- * no reason to give up a connection
+ * @param responseTimeout how long a caller without a wait time waits for the store
  * @since 0.1.0
  * @hidden
  */
 @InternalApi
-public record TimeLimits(Duration reply) {
+public record TimeLimits(Duration responseTimeout) {
 
 	private static final Duration MIN_REPLY = Duration.ofSeconds(2);
 
@@ -25,10 +24,11 @@ public record TimeLimits(Duration reply) {
 	public static final TimeLimits DEFAULT = new TimeLimits(MIN_REPLY);
 
 	/**
-	 * Derive the limits.
+	 * Return how long a reply may take: at least two seconds, as impatient callers are no
+	 * reason to give up a connection.
 	 */
-	public TimeLimits {
-		reply = (reply.compareTo(MIN_REPLY) > 0) ? reply : MIN_REPLY;
+	public Duration reply() {
+		return (this.responseTimeout.compareTo(MIN_REPLY) > 0) ? this.responseTimeout : MIN_REPLY;
 	}
 
 	/**
@@ -37,7 +37,7 @@ public record TimeLimits(Duration reply) {
 	 * @return the limit
 	 */
 	public Duration silence() {
-		return this.reply.dividedBy(2);
+		return reply().dividedBy(2);
 	}
 
 	/**
@@ -46,7 +46,7 @@ public record TimeLimits(Duration reply) {
 	 * @return the limit
 	 */
 	public Duration firstReply() {
-		return this.reply.plus(WARM_UP);
+		return reply().plus(WARM_UP);
 	}
 
 }
