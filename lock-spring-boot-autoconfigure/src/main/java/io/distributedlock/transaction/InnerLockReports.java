@@ -67,8 +67,8 @@ final class InnerLockReports {
 		if (isFirst(acquisition, "connection")) {
 			logger.warn(("Semaphore %s is requested in a transaction, so each caller keeps a database connection while "
 					+ "it waits for a permit, and a queue can exhaust the pool. Take the permit before the "
-					+ "transaction: keep this semaphore, and add one with its name, key and permits to the outermost "
-					+ "@Transactional method. This is reported once for each %s.")
+					+ "transaction: keep this semaphore, and add one with its name, key, permits, waitTime and minHold "
+					+ "to the outermost @Transactional method. This is reported once for each %s.")
 				.formatted(acquisition.describe(), scope(acquisition)));
 		}
 	}

@@ -246,7 +246,7 @@ class KeyRemediesTests {
 	@Test
 	void onceForOnBothKeysCarriesTheSuccessesOver() {
 		assertThat(Path.of("../docs/annotation.md")).content(StandardCharsets.UTF_8)
-			.contains("If the old lock has `onceFor`, copy it, and keep both locks for that period.");
+			.contains("Copy the old lock's other attributes. With `onceFor`, keep both locks for that period.");
 
 		// A mark names its class and method, so the versions are overloads
 		Versions versions = this.installation.startDespiteWarnings(Versions.class).getBean(Versions.class);

@@ -90,7 +90,8 @@ class SnapshotRemedyIntegrationTests {
 		assertThat(failure).cause()
 			.isInstanceOf(OptimisticLockingFailureException.class)
 			.hasMessageEndingWith("another writer's change. Read the entity inside the lock. Keep that lock, and "
-					+ "add one with its name and key to the outermost @Transactional method. Or give that method "
+					+ "add one with its name, key, waitTime and minHold to the outermost @Transactional method. "
+					+ "Or give that method "
 					+ "'isolation = READ_COMMITTED', unless it needs gap locks or its snapshot. For other causes, such as "
 					+ "'distributed-lock.advisor-order', see " + Bank.OTHER_CAUSES);
 
@@ -122,7 +123,8 @@ class SnapshotRemedyIntegrationTests {
 		Orders orders = this.bank.get(Orders.class);
 		assertThatExceptionOfType(IllegalTransactionStateException.class).isThrownBy(() -> orders.place(1))
 			.withMessageEndingWith("as of the first read. Take all locks before the transaction: keep this lock, and "
-					+ "add one with its name and key to the outermost @Transactional method. Or give that method "
+					+ "add one with its name, key, waitTime and minHold to the outermost @Transactional method. "
+					+ "Or give that method "
 					+ "'isolation = READ_COMMITTED', unless it needs gap locks or its snapshot. For Spring Batch or "
 					+ "'distributed-lock.advisor-order', see " + Bank.OTHER_CAUSES
 					+ " For the whole pool instead, first read docs/reference/jpa-limitations.md#snapshots.");
