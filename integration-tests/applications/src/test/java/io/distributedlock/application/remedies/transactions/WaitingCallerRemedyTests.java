@@ -69,7 +69,8 @@ class WaitingCallerRemedyTests {
 				.isThrownBy(() -> this.bank.inBackground(() -> callers().withoutWaiting(1, refund)).join())
 				.havingCause()
 				.isInstanceOfSatisfying(LockNotAcquiredException.class,
-						(ex) -> assertThat(ex.getWaited()).as("the default is a minute").isLessThan(Duration.ofSeconds(30)));
+						(ex) -> assertThat(ex.getWaited()).as("the default is a minute")
+							.isLessThan(Duration.ofSeconds(30)));
 		});
 		this.bank.afterAnotherHolder("account::1", () -> accounts().deposit(1));
 		assertThat(this.bank.balances()).containsExactly(104, 0);
