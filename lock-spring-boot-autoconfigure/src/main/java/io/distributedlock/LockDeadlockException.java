@@ -39,9 +39,9 @@ public class LockDeadlockException extends LockNotAcquiredException {
 		return "Lock '%s' was not acquired: this caller gave way to end a deadlock of %d callers. ".formatted(key,
 				cycle.size()) + cycle.stream().limit(MAX_LISTED).map(Link::toString).collect(Collectors.joining("; "))
 				+ ((cycle.size() > MAX_LISTED) ? "; and more. " : ". ")
-				+ "Take the locks in the same order everywhere, or first take them together, each with its name, key, "
-				+ "waitTime and minHold: see docs/deadlocks.md. Or, if the work up to here is safe to repeat, "
-				+ "retry from outside the outermost lock and transaction.";
+				+ "Take the locks in the same order everywhere, or first take them together, as in "
+				+ "docs/reference/transaction-limitations.md#copying-a-lock. Or, if the work up to here is safe to "
+				+ "repeat, retry from outside the outermost lock and transaction. See docs/deadlocks.md.";
 	}
 
 	/**

@@ -2,6 +2,7 @@ package io.distributedlock.transaction;
 
 import java.util.List;
 
+import io.distributedlock.LockWarnings;
 import io.distributedlock.internal.PrintableLog;
 import io.distributedlock.internal.Warnings;
 
@@ -66,9 +67,8 @@ final class InnerLockReports {
 	void warnOfConnection(Acquisition acquisition) {
 		if (isFirst(acquisition, "connection")) {
 			logger.warn(("Semaphore %s is requested in a transaction, so each caller keeps a database connection while "
-					+ "it waits for a permit, and a queue can exhaust the pool. Take the permit before the "
-					+ "transaction: keep this semaphore, and add one with its name, key, permits, waitTime and minHold "
-					+ "to the outermost @Transactional method. This is reported once for each %s.")
+					+ "it waits for a permit, and a queue can exhaust the pool. " + LockWarnings.COPY_THE_LOCK
+					+ " This is reported once for each %s.")
 				.formatted(acquisition.describe(), scope(acquisition)));
 		}
 	}

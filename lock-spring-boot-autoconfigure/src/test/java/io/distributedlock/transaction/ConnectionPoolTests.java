@@ -307,7 +307,7 @@ class ConnectionPoolTests {
 		List<Throwable> failures = failures();
 		assertThat(failures).hasSize(1);
 		assertThat(failures.get(0)).isInstanceOf(ConnectionPoolStallException.class)
-			.hasMessageContainingAll("'stock::1'", "pool 'orders'", "Take the lock before the transaction");
+			.hasMessageContainingAll("'stock::1'", "pool 'orders'", "Take all locks before the transaction");
 	}
 
 	private List<Throwable> failures() {

@@ -89,9 +89,7 @@ class SnapshotRemedyIntegrationTests {
 		Throwable failure = catchThrowable(() -> this.bank.afterAnotherHolder("account::1", () -> orders.place(1)));
 		assertThat(failure).cause()
 			.isInstanceOf(OptimisticLockingFailureException.class)
-			.hasMessageEndingWith("another writer's change. Read the entity inside the lock. Keep that lock, and "
-					+ "add one with its name, key, waitTime and minHold to the outermost @Transactional method. "
-					+ "Or give that method "
+			.hasMessageEndingWith("another writer's change. " + Bank.COPY_THE_LOCK + " Or give that method "
 					+ "'isolation = READ_COMMITTED', unless it needs gap locks or its snapshot. For other causes, such as "
 					+ "'distributed-lock.advisor-order', see " + Bank.OTHER_CAUSES);
 
@@ -122,9 +120,7 @@ class SnapshotRemedyIntegrationTests {
 		this.bank.startWithJpa(Accounts.class, Orders.class);
 		Orders orders = this.bank.get(Orders.class);
 		assertThatExceptionOfType(IllegalTransactionStateException.class).isThrownBy(() -> orders.place(1))
-			.withMessageEndingWith("as of the first read. Take all locks before the transaction: keep this lock, and "
-					+ "add one with its name, key, waitTime and minHold to the outermost @Transactional method. "
-					+ "Or give that method "
+			.withMessageEndingWith("as of the first read. " + Bank.COPY_THE_LOCK + " Or give that method "
 					+ "'isolation = READ_COMMITTED', unless it needs gap locks or its snapshot. For Spring Batch or "
 					+ "'distributed-lock.advisor-order', see " + Bank.OTHER_CAUSES
 					+ " For the whole pool instead, first read docs/reference/jpa-limitations.md#snapshots.");

@@ -140,11 +140,9 @@ class StaleEntityRemedyTests {
 		this.bank.afterAnotherHolder("account::1", () -> this.bank.inRequest(() -> accounts.deposit(1)));
 		afterEarlyRead(2, (account) -> accounts.deposit(2));
 		assertThat(this.bank.balances()).as("the second has lost a deposit of 100").containsExactly(101, 1);
-		assertThat(Bank.logged(output, "protects no data"))
-			.endsWith("is false. Read entities only inside the lock: keep this lock, and add one with its name, key, "
-					+ "waitTime and minHold to the outermost @Transactional method. Under open-in-view, take it before "
-					+ "the request first uses the database. See docs/jpa.md#what-you-must-do. "
-					+ "This is reported once for each method.");
+		assertThat(Bank.logged(output, "protects no data")).endsWith("is false. " + Bank.COPY_THE_LOCK
+				+ " Under open-in-view, take the lock before the request first uses the database. "
+				+ "See docs/jpa.md#what-you-must-do. This is reported once for each method.");
 
 		this.bank.afterAnotherHolder("account::1", () -> this.bank.inRequest(() -> accounts.lockFirst(1, () -> {
 			accounts.find(1);

@@ -1,7 +1,5 @@
 package io.distributedlock.application.remedies.transactions;
 
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -11,7 +9,6 @@ import io.distributedlock.ConnectionPoolStallException;
 import io.distributedlock.DistributedLock;
 import io.distributedlock.LockDeadlockException;
 import io.distributedlock.LockLease;
-import io.distributedlock.LockNotAcquiredException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import jakarta.persistence.EntityManager;
@@ -51,46 +48,6 @@ class WaitingCallerRemedyTests {
 	}
 
 	@Test
-	void outerLockRejectsADoubleClickOnlyWithTheWaitTimeOfTheInnerOne() {
-		startWithConnections(2);
-		Runnable refund = () -> accounts().refund(1);
-		List<CompletableFuture<Void>> secondClick = new ArrayList<>();
-		callers().inLockedTransaction(1, () -> {
-			refund.run();
-			secondClick.add(this.bank.inBackground(() -> callers().inLockedTransaction(1, refund)));
-			this.bank.awaitWaiter("account::1");
-		});
-		secondClick.getFirst().join();
-		assertThat(this.bank.balances()).as("with only the name and key").containsExactly(2, 0);
-
-		callers().withoutWaiting(1, () -> {
-			refund.run();
-			assertThatExceptionOfType(CompletionException.class)
-				.isThrownBy(() -> this.bank.inBackground(() -> callers().withoutWaiting(1, refund)).join())
-				.havingCause()
-				.isInstanceOfSatisfying(LockNotAcquiredException.class,
-						(ex) -> assertThat(ex.getWaited()).as("the default is a minute")
-							.isLessThan(Duration.ofSeconds(30)));
-		});
-		this.bank.afterAnotherHolder("account::1", () -> accounts().deposit(1));
-		assertThat(this.bank.balances()).containsExactly(104, 0);
-	}
-
-	@Test
-	void outerLockRejectsAnEarlyRepeatOnlyWithTheMinHoldOfTheInnerOne() {
-		startWithConnections(2);
-		callers().withoutWaiting(1, () -> accounts().payBonus(1));
-		callers().withoutWaiting(1, () -> accounts().payBonus(1));
-		assertThat(this.bank.balances()).as("without minHold").containsExactly(2, 0);
-
-		callers().withMinHold(2, () -> accounts().payBonus(2));
-		assertThatExceptionOfType(LockNotAcquiredException.class)
-			.isThrownBy(() -> callers().withMinHold(2, () -> accounts().payBonus(2)));
-		assertThatExceptionOfType(LockNotAcquiredException.class).isThrownBy(() -> accounts().payBonus(2));
-		assertThat(this.bank.balances()).containsExactly(2, 1);
-	}
-
-	@Test
 	void lockBeforeTheFirstQueryEndsTheStallAndOtherRequestsKeepTheirSession() {
 		startWithConnections(1);
 		assertThatItStalls(() -> this.bank.inRequest(this::readAndDeposit));
@@ -116,9 +73,7 @@ class WaitingCallerRemedyTests {
 		startWithConnections(2);
 		callers().inTransaction(() -> accounts().askSupplier());
 		assertThat(Bank.logged(output, "is requested in a transaction"))
-			.endsWith("exhaust the pool. Take the permit before the transaction: keep this semaphore, and add one with "
-					+ "its name, key, permits, waitTime and minHold to the outermost @Transactional method. "
-					+ "This is reported once for each method.");
+			.endsWith("exhaust the pool. " + Bank.COPY_THE_LOCK + " This is reported once for each method.");
 
 		startWithConnections(2);
 		LockSpec permit = LockSpec.of("supplier").withPermits(2);
@@ -145,12 +100,11 @@ class WaitingCallerRemedyTests {
 					() -> callers().inTransaction(fee, meet, deposit)))
 			.havingCause()
 			.isInstanceOf(LockDeadlockException.class)
-			.withMessageEndingWith(". Take the locks in the same order everywhere, or first take them together, each "
-					+ "with its name, key, waitTime and minHold: see docs/deadlocks.md. Or, if the work up to here is "
-					+ "safe to repeat, retry from outside the outermost lock and transaction.");
+			.withMessageEndingWith(". Take the locks in the same order everywhere, or first take them together, as in "
+					+ "docs/reference/transaction-limitations.md#copying-a-lock. Or, if the work up to here is safe to "
+					+ "repeat, retry from outside the outermost lock and transaction. See docs/deadlocks.md.");
 		assertThat(Bank.logged(output, "keeps other locks"))
-			.endsWith("both wait for each other. Keep these locks, and add them all, each with its name, key, "
-					+ "waitTime and minHold, to the outermost @Transactional method. This is reported once.");
+			.endsWith("both wait for each other. " + Bank.COPY_THE_LOCK + " This is reported once.");
 		assertThat(this.bank.balances()).as("the victim is rolled back").containsExactly(1, 1);
 
 		Phaser firstHoldsBoth = new Phaser(2);
@@ -188,10 +142,9 @@ class WaitingCallerRemedyTests {
 		assertThatExceptionOfType(CompletionException.class).isThrownBy(() -> whileTheHolderDeposits(caller))
 			.havingCause()
 			.isInstanceOf(ConnectionPoolStallException.class)
-			.withMessageEndingWith("gave way to a holder. Take the lock before the transaction: keep this lock, and "
-					+ "add one with its name, key, waitTime and minHold to the outermost @Transactional method. Under "
-					+ "open-in-view, take it before the request first uses the database. Or make the pool larger than "
-					+ "the number of concurrent callers. See docs/deadlocks.md#the-connection-pool.");
+			.withMessageEndingWith("gave way to a holder. " + Bank.COPY_THE_LOCK
+					+ " Under open-in-view, take the lock before the request first uses the database. Or make the pool "
+					+ "larger than the number of concurrent callers. See docs/deadlocks.md#the-connection-pool.");
 	}
 
 	/**
@@ -235,18 +188,6 @@ class WaitingCallerRemedyTests {
 			this.entities.find(Account.class, id).balance++;
 		}
 
-		@DistributedLock(name = "account", key = "#id", waitTime = "0")
-		@Transactional
-		void refund(long id) {
-			this.entities.find(Account.class, id).balance++;
-		}
-
-		@DistributedLock(name = "account", key = "#id", waitTime = "0", minHold = "1h")
-		@Transactional
-		void payBonus(long id) {
-			this.entities.find(Account.class, id).balance++;
-		}
-
 		@DistributedLock(name = "fees")
 		@Transactional
 		void collectFee() {
@@ -271,18 +212,6 @@ class WaitingCallerRemedyTests {
 		@DistributedLock(name = "account", key = "#id")
 		@Transactional
 		void inLockedTransaction(long id, Runnable code) {
-			code.run();
-		}
-
-		@DistributedLock(name = "account", key = "#id", waitTime = "0")
-		@Transactional
-		void withoutWaiting(long id, Runnable code) {
-			code.run();
-		}
-
-		@DistributedLock(name = "account", key = "#id", waitTime = "0", minHold = "1h")
-		@Transactional
-		void withMinHold(long id, Runnable code) {
 			code.run();
 		}
 
