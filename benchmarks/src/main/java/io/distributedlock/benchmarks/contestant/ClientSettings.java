@@ -19,10 +19,9 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * @param ttl how long a lock outlives a holder that has died
  * @param renewed whether locks will be held for longer than that. Libraries that do not
  * renew by default are then told to
- * @param manyHeld whether one thread will hold many locks at once
  */
 public record ClientSettings(List<Integer> ports, boolean cluster, List<Integer> sentinels, Duration ttl,
-		boolean renewed, boolean manyHeld) implements Serializable {
+		boolean renewed) implements Serializable {
 
 	/**
 	 * The name under which the Sentinels know their primary.
@@ -45,7 +44,7 @@ public record ClientSettings(List<Integer> ports, boolean cluster, List<Integer>
 	 * @return the settings
 	 */
 	public static ClientSettings defaults(List<Integer> ports, boolean cluster) {
-		return new ClientSettings(List.copyOf(ports), cluster, List.of(), DEFAULT_TTL, false, false);
+		return new ClientSettings(List.copyOf(ports), cluster, List.of(), DEFAULT_TTL, false);
 	}
 
 	/**
@@ -90,8 +89,7 @@ public record ClientSettings(List<Integer> ports, boolean cluster, List<Integer>
 	 * @return settings with these Sentinels
 	 */
 	public ClientSettings withSentinels(List<Integer> sentinels) {
-		return new ClientSettings(this.ports, this.cluster, List.copyOf(sentinels), this.ttl, this.renewed,
-				this.manyHeld);
+		return new ClientSettings(this.ports, this.cluster, List.copyOf(sentinels), this.ttl, this.renewed);
 	}
 
 	/**
@@ -100,7 +98,7 @@ public record ClientSettings(List<Integer> ports, boolean cluster, List<Integer>
 	 * @return settings with that time to live
 	 */
 	public ClientSettings withTtl(Duration ttl) {
-		return new ClientSettings(this.ports, this.cluster, this.sentinels, ttl, this.renewed, this.manyHeld);
+		return new ClientSettings(this.ports, this.cluster, this.sentinels, ttl, this.renewed);
 	}
 
 	/**
@@ -108,15 +106,7 @@ public record ClientSettings(List<Integer> ports, boolean cluster, List<Integer>
 	 * @return settings with renewal
 	 */
 	public ClientSettings withRenewal() {
-		return new ClientSettings(this.ports, this.cluster, this.sentinels, this.ttl, true, this.manyHeld);
-	}
-
-	/**
-	 * Prepare for a thread that holds many locks at once.
-	 * @return settings with that preparation
-	 */
-	public ClientSettings withManyHeld() {
-		return new ClientSettings(this.ports, this.cluster, this.sentinels, this.ttl, this.renewed, true);
+		return new ClientSettings(this.ports, this.cluster, this.sentinels, this.ttl, true);
 	}
 
 }

@@ -1,8 +1,6 @@
 package io.distributedlock.benchmarks.contestant;
 
 import java.time.Duration;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -17,19 +15,10 @@ import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
 /**
  * The {@code RedisLockRegistry} of Spring Integration.
- * <p>
- * In a JVM it maps all keys to 256 local locks. Two threads that hold many keys therefore
- * block each other, and when one thread holds several keys of one local lock, only the
- * last of them is released in Redis. A client that is to hold many keys has a registry
- * for each of them.
  */
 final class SpringIntegrationClient implements TimedLockClient {
 
 	private static final String PREFIX = "lock";
-
-	private final ClientSettings settings;
-
-	private final RedisLockType type;
 
 	private final LettuceConnectionFactory connectionFactory;
 
@@ -37,13 +26,17 @@ final class SpringIntegrationClient implements TimedLockClient {
 
 	private final @Nullable ThreadPoolTaskScheduler scheduler;
 
-	private final Map<String, RedisLockRegistry> registries = new ConcurrentHashMap<>();
+	private final RedisLockRegistry registry;
 
 	SpringIntegrationClient(ClientSettings settings, RedisLockType type) {
-		this.settings = settings;
-		this.type = type;
 		this.connectionFactory = settings.connectionFactory();
 		this.scheduler = settings.renewed() ? scheduler() : null;
+		this.registry = new RedisLockRegistry(this.connectionFactory, PREFIX, settings.ttl());
+		this.registry.setRedisLockType(type);
+		this.registry.setExecutor(this.executor);
+		if (this.scheduler != null) {
+			this.registry.setRenewalTaskScheduler(this.scheduler);
+		}
 	}
 
 	private static ThreadPoolTaskScheduler scheduler() {
@@ -52,37 +45,22 @@ final class SpringIntegrationClient implements TimedLockClient {
 		return scheduler;
 	}
 
-	private RedisLockRegistry registry() {
-		RedisLockRegistry registry = new RedisLockRegistry(this.connectionFactory, PREFIX, this.settings.ttl());
-		registry.setRedisLockType(this.type);
-		registry.setExecutor(this.executor);
-		if (this.scheduler != null) {
-			registry.setRenewalTaskScheduler(this.scheduler);
-		}
-		return registry;
-	}
-
-	private Lock lock(String key) {
-		String registry = this.settings.manyHeld() ? key : PREFIX;
-		return this.registries.computeIfAbsent(registry, (name) -> registry()).obtain(key);
-	}
-
 	@Override
 	public Hold acquire(String key) {
-		Lock lock = lock(key);
+		Lock lock = this.registry.obtain(key);
 		lock.lock();
 		return lock::unlock;
 	}
 
 	@Override
 	public @Nullable Hold tryAcquire(String key) {
-		Lock lock = lock(key);
+		Lock lock = this.registry.obtain(key);
 		return lock.tryLock() ? lock::unlock : null;
 	}
 
 	@Override
 	public @Nullable Hold tryAcquire(String key, Duration waitTime) throws InterruptedException {
-		Lock lock = lock(key);
+		Lock lock = this.registry.obtain(key);
 		return lock.tryLock(waitTime.toMillis(), TimeUnit.MILLISECONDS) ? lock::unlock : null;
 	}
 
@@ -91,7 +69,7 @@ final class SpringIntegrationClient implements TimedLockClient {
 		if (this.scheduler != null) {
 			this.scheduler.shutdown();
 		}
-		this.registries.values().forEach(RedisLockRegistry::destroy);
+		this.registry.destroy();
 		this.executor.shutdown();
 		this.connectionFactory.destroy();
 	}

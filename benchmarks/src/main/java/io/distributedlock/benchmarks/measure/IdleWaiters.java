@@ -56,7 +56,7 @@ final class IdleWaiters extends InterleavedMeasure {
 
 	@Override
 	Sample take(Trial trial) throws Exception {
-		Worker holder = trial.open(0, trial.settings().withTtl(HOLDER_TTL).withManyHeld());
+		Worker holder = trial.open(0, trial.settings().withTtl(HOLDER_TTL));
 		holder.call(new HoldKeys(PREFIX, this.count));
 		long connections = trial.redis().connections();
 		long channels = trial.redis().channels();
