@@ -18,14 +18,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the requests of calls with a lock token, and blocks until the reply or until the
- * {@link Retries#timeout timeout} of the call.
+ * {@link Retries#timeout timeout} of the call. It reports failures to
+ * {@link StoreHealth}, because an instance may use the store for nothing else.
  */
 final class TokenRequests {
 
 	private final LockStore store;
 
-	TokenRequests(LockStore store) {
+	private final StoreHealth health;
+
+	TokenRequests(LockStore store, StoreHealth health) {
 		this.store = store;
+		this.health = health;
 	}
 
 	LockState inspect(String key, Retries retries) {
@@ -48,20 +52,28 @@ final class TokenRequests {
 		throw unavailable(retries.key(), "the store cannot tell who holds the lock", null);
 	}
 
-	static <T> T await(CompletionStage<T> reply, Retries retries) {
+	<T> T await(CompletionStage<T> reply, Retries retries) {
 		String key = retries.key();
 		Duration timeout = retries.timeout();
-		return FutureWaits.awaitReply(reply, timeout, (interrupt) -> new LockInterruptedException(key), (failure) -> {
-			if (failure instanceof TimeoutException) {
-				return unavailable(key, "the store gave no reply within " + timeout, null);
-			}
-			Throwable cause = Futures.unwrapAll(failure);
-			if (cause instanceof LockStoreUnavailableException) {
-				return unavailable(key, Futures.reason(cause), cause);
-			}
-			return new LockStoreException(
-					"The store has refused the lock token of '%s': %s".formatted(key, Futures.reason(cause)), cause);
+		T result = FutureWaits.awaitReply(reply, timeout, (interrupt) -> new LockInterruptedException(key), (cause) -> {
+			LockStoreException failure = translate(key, timeout, cause);
+			this.health.failed(failure);
+			return failure;
 		});
+		this.health.succeeded();
+		return result;
+	}
+
+	private static LockStoreException translate(String key, Duration timeout, Exception failure) {
+		if (failure instanceof TimeoutException) {
+			return unavailable(key, "the store gave no reply within " + timeout, null);
+		}
+		Throwable cause = Futures.unwrapAll(failure);
+		if (cause instanceof LockStoreUnavailableException) {
+			return unavailable(key, Futures.reason(cause), cause);
+		}
+		return new LockStoreException(
+				"The store has refused the lock token of '%s': %s".formatted(key, Futures.reason(cause)), cause);
 	}
 
 	static LockStoreUnavailableException unavailable(String key, String reason, @Nullable Throwable cause) {

@@ -42,6 +42,8 @@ final class UseKey {
 
 	private final EngineServices services;
 
+	private final TokenRequests requests;
+
 	private final BackgroundReleases releases;
 
 	private final Purpose purpose;
@@ -50,8 +52,10 @@ final class UseKey {
 
 	private final Set<String> earlierAttempts = new HashSet<>();
 
-	UseKey(EngineServices services, BackgroundReleases releases, Purpose purpose, Retries retries) {
+	UseKey(EngineServices services, TokenRequests requests, BackgroundReleases releases, Purpose purpose,
+			Retries retries) {
 		this.services = services;
+		this.requests = requests;
 		this.releases = releases;
 		this.purpose = purpose;
 		this.retries = retries;
@@ -85,7 +89,7 @@ final class UseKey {
 	private void pollUntilGranted(String key, TokenOwner owner, LeaseRequest request) {
 		long startedAt = this.services.clock().nanoTime();
 		while (true) {
-			AcquireReply reply = TokenRequests.await(this.services.store().acquire(request, false), this.retries);
+			AcquireReply reply = this.requests.await(this.services.store().acquire(request, false), this.retries);
 			if (!(reply instanceof AcquireReply.Busy busy)) {
 				Assert.state(reply instanceof AcquireReply.Granted, "A failed request must fail its stage");
 				return;
