@@ -56,6 +56,14 @@ public final class LockMeters implements MeterBinder, AopInfrastructureBean {
 		gauge(registry, "distributed.lock.active", tags, statistics, Counter.HELD, "Locks that this instance holds");
 		gauge(registry, "distributed.lock.waiting", tags, statistics, Counter.WAITING,
 				"Callers of this instance that ask or wait for a lock");
+		FunctionCounter
+			.builder("distributed.lock.attempts", statistics,
+					(counted) -> counted.get(Counter.ACQUIRED) + counted.get(Counter.NOT_ACQUIRED))
+			.tags(tags)
+			.description("Attempts to acquire a lock that have ended")
+			.register(registry);
+		counter(registry, "distributed.lock.attempts.failed", tags, statistics, Counter.STORE_FAILED,
+				"Attempts to acquire a lock that have failed because of the store");
 		counter(registry, "distributed.lock.lost", tags, statistics, Counter.LOST,
 				"Locks that ended before they were released");
 		counter(registry, "distributed.lock.deadlocks", tags, statistics, Counter.DEADLOCKS,

@@ -118,8 +118,10 @@ class DefaultReplicasIntegrationTests {
 		RedisLockStore store = start(DocumentedUser.store(primary));
 		acquire(store);
 		assertThat(output).containsOnlyOnce(UNCONFIRMED).contains("Grant the Redis user '+wait +info'.");
+		assertThat(store.isUnreplicated()).isTrue();
 		primary.cli("ACL", "SETUSER", DocumentedUser.NAME, "+wait", "+info");
 		Patience.await().until(() -> commandsOfALock(store, primary).contains("wait"));
+		Patience.await().until(() -> !store.isUnreplicated());
 		assertThat(isFreeAfterAFailover(acquire(store))).isFalse();
 	}
 
@@ -184,6 +186,7 @@ class DefaultReplicasIntegrationTests {
 			acquire(store);
 			assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(1400));
 			assertThat(output).containsOnlyOnce(LEFT_OUT);
+			assertThat(store.isUnreplicated()).isTrue();
 			List<String> requests = new CopyOnWriteArrayList<>();
 			network.dropRequestWhen((request) -> !requests.add(request));
 			acquire(store);
@@ -193,6 +196,7 @@ class DefaultReplicasIntegrationTests {
 				acquire(store);
 				assertThat(requests).contains("WAIT 1 500");
 			});
+			assertThat(store.isUnreplicated()).isFalse();
 		}
 	}
 
