@@ -71,7 +71,7 @@ final class ScriptProxy implements AutoCloseable {
 			case "EVALSHA" -> this.sources.get(String.valueOf(words.get(1)));
 			default -> null;
 		};
-		return (source != null) ? this.replacement.of(source, request) : request.raw();
+		return (source != null) ? this.replacement.of(source, request) : this.replacement.ofCommand(request);
 	}
 
 	private String remember(Object script) {
@@ -100,6 +100,13 @@ final class ScriptProxy implements AutoCloseable {
 	interface Replacement {
 
 		byte[] of(String source, RespMessage call) throws IOException;
+
+		/**
+		 * Return the request that Redis gets instead of any other command.
+		 */
+		default byte[] ofCommand(RespMessage command) {
+			return command.raw();
+		}
 
 	}
 
