@@ -19,11 +19,13 @@ import io.distributedlock.LockLostException;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
+import io.distributedlock.testsupport.NeedsSpringBoot4;
 import io.distributedlock.testsupport.OwnLog;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
+import org.hibernate.SessionFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -37,6 +39,7 @@ import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
+import org.springframework.orm.jpa.hibernate.SharedSessionCreator;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.IllegalTransactionStateException;
@@ -84,6 +87,19 @@ class JtaTests {
 				office.sell();
 			}))
 			.withMessageContaining("as of the first read"));
+	}
+
+	@Test
+	@NeedsSpringBoot4("the shared StatelessSession of Spring Framework 7")
+	void refusesThatLockAlsoAfterTheUseOfAStatelessSession() {
+		run(SNAPSHOTS, (office) -> {
+			SessionFactory sessions = office.entities().getEntityManagerFactory().unwrap(SessionFactory.class);
+			assertThatExceptionOfType(IllegalTransactionStateException.class).isThrownBy(() -> inTransaction(() -> {
+				office.sold();
+				SharedSessionCreator.createSharedStatelessSession(sessions).get(Show.class, 1);
+				office.sell();
+			})).withMessageContaining("as of the first read");
+		});
 	}
 
 	@Test
