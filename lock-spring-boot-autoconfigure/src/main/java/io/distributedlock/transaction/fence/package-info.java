@@ -11,6 +11,9 @@
  * So no other holder announces itself between the announcement and the commit of a
  * transaction that succeeds. This depends on no clock, no fencing token and no store.
  * <p>
+ * In a cluster with several writable nodes, a row lock is local to its node. There, the
+ * transaction also changes the row, as {@code ClusterWrite} explains.
+ * <p>
  * The row also has the fencing token, because a holder might pause before it announces
  * itself, lose its lock, and then displace its successor. So a holder that finds a higher
  * fencing token asks the store whether it still has the lock. The higher number alone

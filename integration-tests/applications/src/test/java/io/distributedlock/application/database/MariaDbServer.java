@@ -2,6 +2,7 @@ package io.distributedlock.application.database;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.stream.Stream;
 
 import org.junit.jupiter.api.Assumptions;
 
@@ -26,21 +27,31 @@ public final class MariaDbServer implements DatabaseServer {
 	 * @param durable whether each commit is flushed to disk
 	 */
 	public MariaDbServer(Path directory, boolean durable) throws Exception {
+		this(directory, System.getProperty("user.name"), "--innodb-flush-log-at-trx-commit=" + (durable ? 1 : 0));
+	}
+
+	/**
+	 * Start a server under an account that owns the directory.
+	 * @param options further options of the server
+	 */
+	MariaDbServer(Path directory, String account, String... options) throws Exception {
 		Path program = Programs.find("mariadbd").findFirst().orElse(null);
 		Path installer = Programs.find("mariadb-install-db").findFirst().orElse(null);
 		Assumptions.assumeTrue(program != null && installer != null, "MariaDB is not installed");
 		String installation = "--basedir=" + program.getParent().getParent();
 		String data = "--datadir=" + directory.resolve("data");
-		String user = "--user=" + System.getProperty("user.name");
+		String user = "--user=" + account;
 		// A starting server deletes all temporary tables in its directory, including
 		// those of other servers
 		String temporary = "--tmpdir=" + Files.createDirectories(directory.resolve("tmp"));
 		Programs.run(directory.resolve("install.log"), installer.toString(), "--no-defaults", installation, data, user,
 				temporary, "--auth-root-authentication-method=normal", "--skip-test-db");
 		this.port = DatabaseServer.freePort();
-		this.server = Programs.serve(this.port, directory.resolve("server.log"), program.toString(), "--no-defaults",
-				installation, data, user, temporary, "--bind-address=127.0.0.1", "--port=" + this.port,
-				"--innodb-flush-log-at-trx-commit=" + (durable ? 1 : 0), "--socket=" + directory.resolve("socket"));
+		Stream<String> command = Stream.of(program.toString(), "--no-defaults", installation, data, user, temporary,
+				"--bind-address=127.0.0.1", "--port=" + this.port,
+				"--socket=" + directory.resolve("socket"));
+		this.server = Programs.serve(this.port, directory.resolve("server.log"),
+				Stream.concat(command, Stream.of(options)).toArray(String[]::new));
 	}
 
 	@Override
