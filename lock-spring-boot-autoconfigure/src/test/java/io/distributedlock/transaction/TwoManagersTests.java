@@ -1,6 +1,5 @@
 package io.distributedlock.transaction;
 
-import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 
@@ -163,12 +162,12 @@ class TwoManagersTests {
 	}
 
 	@Test
-	void listenerCanStillThrottleAfterAMethodThatHasJoined() {
+	void laterLockOfTheListenerIsNotKept() {
 		LockSpec mail = LockSpec.of("mail", this.id);
 		in(this.shop, () -> afterCommit(this.archive, () -> {
 			this.wallets.joined(this.id, this::credit);
-			assertThat(locks().throttle(mail, Duration.ofHours(1))).isTrue();
-			assertThat(locks().throttle(mail, Duration.ofHours(1))).isFalse();
+			locks().executeWithoutResult(mail, (_) -> Thread.yield());
+			assertThat(locks().inspect(mail).held()).isFalse();
 		}));
 	}
 

@@ -15,7 +15,8 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import static org.awaitility.Awaitility.await;
 
 /**
- * Two writable nodes of MariaDB, with Debian's packages {@code galera-4} and {@code rsync}.
+ * Two writable nodes of MariaDB, with Debian's packages {@code galera-4} and
+ * {@code rsync}.
  */
 public final class GaleraCluster {
 
@@ -33,7 +34,8 @@ public final class GaleraCluster {
 	 * Start a cluster, or skip the test if Galera is not installed.
 	 */
 	public GaleraCluster(Path directory) throws Exception {
-		Assumptions.assumeTrue(Files.exists(PROVIDER) && Programs.find("rsync").findAny().isPresent(), "Galera or rsync is not installed");
+		Assumptions.assumeTrue(Files.exists(PROVIDER) && Programs.find("rsync").findAny().isPresent(),
+				"Galera or rsync is not installed");
 		Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx--x--x"));
 		String first = freeAddress();
 		try {
@@ -53,8 +55,8 @@ public final class GaleraCluster {
 	private void start(Path directory, String address, String peer) throws Exception {
 		Files.createDirectories(directory.resolve("tmp"));
 		Programs.run(directory.resolve("chown.log"), "chown", "-R", ACCOUNT, directory.toString());
-		MariaDbServer node = new MariaDbServer(directory, ACCOUNT, "--innodb-flush-log-at-trx-commit=0", "--binlog-format=row",
-				"--innodb-autoinc-lock-mode=2", "--wsrep-on=ON", "--wsrep-provider=" + PROVIDER,
+		MariaDbServer node = new MariaDbServer(directory, ACCOUNT, "--innodb-flush-log-at-trx-commit=0",
+				"--binlog-format=row", "--innodb-autoinc-lock-mode=2", "--wsrep-on=ON", "--wsrep-provider=" + PROVIDER,
 				"--wsrep-sst-receive-address=" + freeAddress(), "--wsrep-node-name=" + directory.getFileName(),
 				"--wsrep-node-address=" + address, "--wsrep-cluster-address=gcomm://" + peer,
 				"--wsrep-provider-options=gcache.size=32M;gmcast.listen_addr=tcp://%s;ist.recv_addr=%s;ist.recv_bind=127.0.0.1"

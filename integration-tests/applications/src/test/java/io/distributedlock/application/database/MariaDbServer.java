@@ -48,8 +48,7 @@ public final class MariaDbServer implements DatabaseServer {
 				temporary, "--auth-root-authentication-method=normal", "--skip-test-db");
 		this.port = DatabaseServer.freePort();
 		Stream<String> command = Stream.of(program.toString(), "--no-defaults", installation, data, user, temporary,
-				"--bind-address=127.0.0.1", "--port=" + this.port,
-				"--socket=" + directory.resolve("socket"));
+				"--bind-address=127.0.0.1", "--port=" + this.port, "--socket=" + directory.resolve("socket"));
 		this.server = Programs.serve(this.port, directory.resolve("server.log"),
 				Stream.concat(command, Stream.of(options)).toArray(String[]::new));
 	}

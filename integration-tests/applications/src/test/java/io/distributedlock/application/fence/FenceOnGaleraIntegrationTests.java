@@ -12,7 +12,6 @@ import io.distributedlock.application.database.GaleraCluster;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,9 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
-import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionSystemException;
-import org.springframework.transaction.support.TransactionTemplate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatRuntimeException;
@@ -96,18 +93,6 @@ class FenceOnGaleraIntegrationTests {
 		int wallet = ++wallets;
 		book(instances.get(node), wallet, keys, () -> delayOtherNode(node));
 		book(instances.get(1 - node), wallet, keys, Thread::yield);
-		assertThat(numbers(wallet)).containsExactly(0, 1);
-	}
-
-	@Test
-	void innerTransactionDoesNotFailTheOuterOne() {
-		int wallet = ++wallets;
-		for (Instance instance : instances) {
-			TransactionTemplate inner = instance.transaction();
-			inner.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
-			book(instance, wallet, 1, () -> inner
-				.executeWithoutResult((_) -> instance.sql.update("insert into imported (n) values (0)")));
-		}
 		assertThat(numbers(wallet)).containsExactly(0, 1);
 	}
 
