@@ -1,6 +1,5 @@
 package io.distributedlock.transaction.hibernate;
 
-import io.distributedlock.DistributedLock;
 import io.distributedlock.LockOperations;
 import io.distributedlock.LockSpec;
 import io.distributedlock.autoconfigure.DistributedLockAutoConfiguration;
@@ -23,8 +22,6 @@ import org.springframework.orm.jpa.hibernate.HibernateTransactionManager;
 import org.springframework.orm.jpa.hibernate.SharedSessionCreator;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.TransactionDefinition;
-import org.springframework.transaction.annotation.EnableTransactionManagement;
-import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -91,11 +88,11 @@ class StatelessSessionTests extends AbstractJpaTests {
 			.withPropertyValues("distributed-lock.store=memory")
 			.withBean("shop", JpaTransactionManager.class, () -> shop)
 			.withBean("archive", JdbcTransactionManager.class, () -> archive)
-			.withUserConfiguration(Stock.class)
+			.withUserConfiguration(ShopStock.class)
 			.run((context) -> inTransaction(() -> {
 				afterCompletion(archive, () -> {
 					inTransaction(this::readStatelessly);
-					context.getBean(Stock.class)
+					context.getBean(ShopStock.class)
 						.change(() -> this.entities.createQuery("update Item set stock = 99").executeUpdate());
 				});
 				assertThat(context.getBean(LockOperations.class).inspect(LockSpec.of("stock")).held()).isTrue();
@@ -127,17 +124,6 @@ class StatelessSessionTests extends AbstractJpaTests {
 
 	private Item query() {
 		return this.entities.createQuery("from Item", Item.class).getSingleResult();
-	}
-
-	@EnableTransactionManagement
-	static class Stock {
-
-		@DistributedLock(name = "stock")
-		@Transactional("shop")
-		void change(Runnable work) {
-			work.run();
-		}
-
 	}
 
 }
