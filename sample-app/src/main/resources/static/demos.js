@@ -13,7 +13,7 @@ byId('count').addEventListener('click', () => whileBusy([byId('count')], byId('c
   setText(byId('counted'), 'Counting the tickets.');
   try {
     const counted = await send('POST', `stock/${SKU}/count`);
-    const hint = (counted.quantity === 0) ? ' Tickets are put in stock when a sale begins.' : '';
+    const hint = (counted.quantity === 0) ? ' The next sale puts tickets in stock.' : '';
     setText(byId('counted'), `Counted: ${quantity(counted.quantity, 'ticket')}.${hint}`);
   }
   catch (error) {
@@ -121,7 +121,12 @@ byId('fail-over').addEventListener('click', () => whileBusy([byId('fail-over')],
       showDeposits(result, await send('POST', `wallet/failover?fenced=${fenced}`));
     }
     catch (error) {
-      showResult(result, 'bad', 'No deposits', reason(error));
+      if (wasTurnedAway(error)) {
+        showResult(result, 'bad', 'No deposits', reason(error));
+      }
+      else {
+        showResult(result, 'bad', 'Outcome unknown', `Deposits may have been made. ${reason(error)}`);
+      }
     }
   }
 }));

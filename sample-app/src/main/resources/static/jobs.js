@@ -4,10 +4,17 @@
 
 import { byId, duration, element, reason, send, setText, whileBusy } from './common.js';
 
+const JOB = 'stock-check';
 const POLL_MILLIS = 250;
 
 // The endpoint says "died" of every run that lost its lock, also if its instance lives on
 const OUTCOMES = { none: 'not run yet', died: 'lost its lock' };
+
+const NOTICES = {
+  succeeded: 'Your click started the job.',
+  failed: 'Your click started the job, and that run failed.',
+  died: 'Your click started the job, and that run lost its lock.',
+};
 
 const dateAndTime = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit',
   second: '2-digit', hourCycle: 'h23' });
@@ -51,21 +58,25 @@ function jobRow(job) {
   return row;
 }
 
+/** Resolves to the outcome of the run, or to nothing if its status is unknown. */
 async function endOfRun() {
+  let outcome;
   do {
     await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
+    outcome = (await readJobs())?.find((job) => job.name === JOB)?.outcome;
   }
-  while ((await readJobs())?.some((job) => job.outcome === 'running'));
+  while (outcome === 'running');
+  return outcome;
 }
 
 // The button is busy for the whole run, or the second half of a double click would report the first as an obstacle
 byId('check').addEventListener('click', () => whileBusy([byId('check')], byId('checked'), async () => {
   const notice = byId('checked');
   try {
-    await send('POST', 'jobs/stock-check?wait=false');
+    await send('POST', `jobs/${JOB}?wait=false`);
     setText(notice, 'Your click started the job, and that run is going on.');
-    await endOfRun();
-    setText(notice, 'Your click started the job.');
+    const outcome = await endOfRun();
+    setText(notice, NOTICES[outcome] ?? 'Your click started the job, but its outcome is unknown.', outcome !== 'succeeded');
   }
   catch (error) {
     setText(notice, (error.status === 423) ? 'The job was busy, so your click did not start it.' : reason(error), true);

@@ -37,7 +37,7 @@ class FirstClickIntegrationTests {
 
 	private static final List<Button> BUTTONS = List.of(new Button("Sell without the lock", "Oversold by"),
 			new Button("Sell with the lock", "Exact", "stock::ticket", "cashiers"),
-			new Button("Count the tickets", "Counted: 0 tickets. Tickets are put in stock when a sale begins.",
+			new Button("Count the tickets", "Counted: 0 tickets. The next sale puts tickets in stock.",
 					"stock::ticket"),
 			new Button("Send a payment twice", "Charged once", "checkout::"),
 			new Button("Check the stock now", "Your click started the job.", "stock-check"),
@@ -105,6 +105,12 @@ class FirstClickIntegrationTests {
 	void oneTicketIsCountedInTheSingular() {
 		instance.put("/stock/ticket?quantity=1");
 		assertThat(press("Count the tickets")).contains("Counted: 1 ticket.");
+	}
+
+	@Test
+	void countAfterASellOutDoesNotDenyTheSale() {
+		press("Sell with the lock");
+		assertThat(press("Count the tickets")).contains("Counted: 0 tickets. The next sale puts tickets in stock.");
 	}
 
 	/**

@@ -25,6 +25,7 @@ import org.springframework.data.redis.core.RedisCallback;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.BDDMockito.willAnswer;
 import static org.mockito.BDDMockito.willDoNothing;
+import static org.mockito.BDDMockito.willThrow;
 
 /**
  * The page does what the user meant, and says truthfully what has happened.
@@ -157,6 +158,29 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 		releaseDuringThePause("stock-check");
 		await().until(() -> !isBusy("check") && !text("jobs").contains("running"));
 		assertThat(text("jobs")).contains("lost its lock").doesNotContain("died");
+		assertThat(text("checked")).isEqualTo("Your click started the job, and that run lost its lock.");
+	}
+
+	@Test
+	void noticeOfTheJobSaysThatItsRunFailed() {
+		willThrow(new IllegalStateException("No stock")).given(this.stock).summarize();
+		browser.findElement(By.id("check")).click();
+		await().until(() -> !isBusy("check"));
+		assertThat(text("checked")).isEqualTo("Your click started the job, and that run failed.");
+	}
+
+	@Test
+	void outcomeOfTheDepositsIsUnknownIfTheirRequestFails() {
+		willThrow(new IllegalStateException("Failed midway")).given(this.slowMotion).pause();
+		failOver();
+		assertThat(text("unfenced")).contains("Outcome unknown", "may have been made").doesNotContain("No deposits");
+	}
+
+	@Test
+	void noDepositsAreMadeIfTheirRequestIsTurnedAway() {
+		hold("failover");
+		failOver();
+		assertThat(text("unfenced")).contains("No deposits", "has changed nothing");
 	}
 
 	@Test
@@ -250,6 +274,12 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 		this.paused.countDown();
 		this.resumed.await(2, TimeUnit.MINUTES);
 		return null;
+	}
+
+	private static void failOver() {
+		browser.findElement(By.id("fail-over")).click();
+		await().until(() -> !isBusy("fail-over"));
+		browser.manage().logs().get(LogType.BROWSER);
 	}
 
 	private void releaseDuringThePause(String key) {
