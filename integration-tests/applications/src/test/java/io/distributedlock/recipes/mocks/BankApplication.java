@@ -1,0 +1,8 @@
+package io.distributedlock.recipes.mocks;
+
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+
+@SpringBootApplication
+class BankApplication {
+
+}
