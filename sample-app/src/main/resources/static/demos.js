@@ -122,7 +122,8 @@ byId('fail-over').addEventListener('click', () => whileBusy([byId('fail-over')],
     }
     catch (error) {
       if (wasTurnedAway(error)) {
-        showResult(result, 'bad', 'No deposits', reason(error));
+        // The wallet is not in Redis, so even an outage can stop the request only while it asks for its locks
+        showResult(result, 'bad', 'No deposits', `The request was refused before the first deposit. ${reason(error)}`);
       }
       else {
         showResult(result, 'bad', 'Outcome unknown', `Deposits may have been made. ${reason(error)}`);

@@ -180,7 +180,7 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 	void noDepositsAreMadeIfTheirRequestIsTurnedAway() {
 		hold("failover");
 		failOver();
-		assertThat(text("unfenced")).contains("No deposits", "has changed nothing");
+		assertThat(text("unfenced")).contains("No deposits", "refused before the first deposit");
 	}
 
 	@Test
