@@ -82,9 +82,7 @@ class OutermostLockTests {
 			this.shop = shop;
 		}
 
-		@DistributedLock(name = "product", key = "#productId", fenced = true) // the same
-																				// lock as
-																				// sell
+		@DistributedLock(name = "product", key = "#productId", fenced = true)
 		@Transactional
 		public void order(long customerId, long productId) {
 			this.orders.add(customerId, productId);

@@ -90,9 +90,9 @@ class RequestLimitIntegrationTests {
 	@Import({ Shop.class, Coupons.class })
 	static class Application {
 
+		// list the paths that take locks
 		@Bean
-		@FilterRegistration(urlPatterns = { "/coupons/*", "/orders/*" }) // the paths that
-																			// take locks
+		@FilterRegistration(urlPatterns = { "/coupons/*", "/orders/*" })
 		Filter requestLimit() {
 			Semaphore permits = new Semaphore(400);
 			return (request, response, chain) -> {
