@@ -71,7 +71,7 @@ class OutermostLockTests {
 
 	}
 
-	static class Checkout {
+	public static class Checkout {
 
 		private final Orders orders;
 
@@ -105,7 +105,7 @@ class OutermostLockTests {
 
 	}
 
-	static class Shop {
+	public static class Shop {
 
 		private final JdbcClient database;
 
