@@ -30,7 +30,12 @@ import org.springframework.util.ConcurrentReferenceHashMap;
  */
 enum ForkJoinSchedule {
 
-	REPEATING, ONCE, UNKNOWN;
+	REPEATING,
+
+	/**
+	 * Includes a task that is scheduled only once, because it may schedule its successor.
+	 */
+	UNKNOWN;
 
 	private static final String RUNNABLE = Type.getDescriptor(Runnable.class);
 
@@ -46,10 +51,9 @@ enum ForkJoinSchedule {
 	 * @param callee the frame of the method that it has called
 	 */
 	static ForkJoinSchedule of(StackFrame task, StackFrame callee) {
-		// Only a Runnable can repeat. The JDK's own are the timeouts and delays of
-		// futures
-		if (!task.getMethodName().equals("run") || task.getClassName().startsWith("java.")) {
-			return ONCE;
+		// Only a Runnable can repeat
+		if (!task.getMethodName().equals("run")) {
+			return UNKNOWN;
 		}
 		return ofTaskClasses.computeIfAbsent(task.getDeclaringClass(), (type) -> read(type, callee.getMethodName()));
 	}
@@ -169,7 +173,6 @@ enum ForkJoinSchedule {
 			}
 			return switch (method) {
 				case "scheduleAtFixedRate", "scheduleWithFixedDelay" -> REPEATING;
-				case "schedule" -> ONCE;
 				default -> UNKNOWN;
 			};
 		}

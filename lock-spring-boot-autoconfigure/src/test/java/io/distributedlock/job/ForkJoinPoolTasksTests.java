@@ -89,13 +89,7 @@ class ForkJoinPoolTasksTests {
 	}
 
 	static Stream<Named<Scheduling>> otherTaskRunsTheJobOnEveryInstance() {
-		return Stream.of(task("once, beside a repeating task", (pool, jobs) -> {
-			pool.scheduleAtFixedRate(jobs::toString, 0, 1, TimeUnit.HOURS);
-			pool.schedule(() -> jobs.report(), 0, TimeUnit.HOURS);
-		}), task("Callable", (pool, jobs) -> pool.schedule(() -> {
-			jobs.report();
-			return null;
-		}, 0, TimeUnit.HOURS)), task("not scheduled", (pool, jobs) -> pool.execute(() -> jobs.report())),
+		return Stream.of(task("not scheduled", (pool, jobs) -> pool.execute(() -> jobs.report())),
 				task("delayed future",
 						(pool, jobs) -> CompletableFuture.runAsync(() -> jobs.report(),
 								CompletableFuture.delayedExecutor(0, TimeUnit.HOURS, pool))),
@@ -114,7 +108,13 @@ class ForkJoinPoolTasksTests {
 	}
 
 	static Stream<Named<Scheduling>> taskThatMayRunOnceIsNeverSkipped() {
-		return Stream.of(
+		return Stream.of(task("once, beside a repeating task", (pool, jobs) -> {
+			pool.scheduleAtFixedRate(jobs::toString, 0, 1, TimeUnit.HOURS);
+			pool.schedule(() -> jobs.report(), 0, TimeUnit.HOURS);
+		}), task("Callable", (pool, jobs) -> pool.schedule(() -> {
+			jobs.report();
+			return null;
+		}, 0, TimeUnit.HOURS)), task("schedules its successor", (pool, jobs) -> new Hourly(pool, jobs).plan(0)),
 				task("scheduled by another method", (pool, jobs) -> scheduleAtFixedRate(pool, () -> jobs.report())),
 				task("repeating, and scheduled by itself", (pool, jobs) -> pool.scheduleAtFixedRate(new Runnable() {
 
@@ -184,6 +184,19 @@ class ForkJoinPoolTasksTests {
 		@Override
 		public void run() {
 			this.jobs.report();
+		}
+
+	}
+
+	record Hourly(ForkJoinPool pool, Jobs jobs) {
+
+		void plan(long hours) {
+			this.pool.schedule(this::tick, hours, TimeUnit.HOURS);
+		}
+
+		private void tick() {
+			this.jobs.report();
+			plan(1);
 		}
 
 	}
