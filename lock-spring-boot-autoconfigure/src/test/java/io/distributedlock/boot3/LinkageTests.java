@@ -43,7 +43,8 @@ class LinkageTests {
 	 */
 	private static final Pattern GUARDED = Pattern.compile("(LockHealthIndicator|DistributedLockRegistry)\\b.*"
 			+ "|ResultReader -> org/springframework/core/Nullness.*"
-			+ "|LockClientConfiguration -> \\S+ (replayFilter|DEFAULT_REPLAY_FILTER).*");
+			+ "|LockClientConfiguration -> \\S+ (replayFilter|DEFAULT_REPLAY_FILTER).*"
+			+ "|FetchedCredentials\\$Provider -> \\S+ (supportsStreaming|credentials).*");
 
 	private static final int CLASS = 7;
 
