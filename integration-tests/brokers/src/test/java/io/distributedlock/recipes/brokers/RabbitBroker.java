@@ -92,10 +92,15 @@ final class RabbitBroker implements Broker {
 		}
 	}
 
+	int port() {
+		return this.port;
+	}
+
 	@Override
 	public String[] properties() {
 		return new String[] { "spring.rabbitmq.host=127.0.0.1", "spring.rabbitmq.port=" + this.port,
-				"spring.cloud.stream.default-binder=rabbit" };
+				"spring.amqp.host=127.0.0.1", "spring.amqp.port=" + this.port, "spring.amqp.username=guest",
+				"spring.amqp.password=guest", "spring.cloud.stream.default-binder=rabbit" };
 	}
 
 	@Override
