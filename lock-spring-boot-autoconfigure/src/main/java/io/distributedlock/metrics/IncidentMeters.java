@@ -10,7 +10,7 @@ import io.distributedlock.LockFailure;
 import io.distributedlock.LockFailureListener;
 import io.distributedlock.engine.FenceListener;
 import io.distributedlock.metrics.IncidentRegistry.Incident;
-import io.distributedlock.metrics.IncidentRegistry.Type;
+import io.distributedlock.metrics.IncidentRegistry.IncidentType;
 import io.micrometer.core.instrument.Clock;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -63,16 +63,16 @@ public final class IncidentMeters implements MeterBinder, LockFailureListener, F
 	@Override
 	public void onFailure(LockFailure failure) {
 		if (failure.outcome() == LockFailure.Outcome.UNLOCKED) {
-			report(Type.UNLOCKED, failure.lockName());
+			report(IncidentType.UNLOCKED, failure.lockName());
 		}
 	}
 
 	@Override
 	public void fenceRefused(String name) {
-		report(Type.FENCE, name);
+		report(IncidentType.FENCE, name);
 	}
 
-	private void report(Type type, String name) {
+	private void report(IncidentType type, String name) {
 		this.statistics.incidents().report(type, this.statistics.of(name).name());
 	}
 

@@ -29,17 +29,17 @@ final class IncidentRegistry {
 	 * Report an incident.
 	 * @param name the name of the lock, as bounded by {@link LockNames}
 	 */
-	void report(Type type, String name) {
+	void report(IncidentType type, String name) {
 		Incident incident = new Incident(type, name);
 		this.seen.add(incident);
 		this.observers.forEach((observer) -> observer.accept(incident));
 	}
 
-	record Incident(Type type, String name) {
+	record Incident(IncidentType type, String name) {
 
 	}
 
-	enum Type {
+	enum IncidentType {
 
 		/**
 		 * A lock was lost before its release.
