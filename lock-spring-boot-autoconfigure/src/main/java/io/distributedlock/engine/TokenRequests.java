@@ -18,18 +18,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the requests of calls with a lock token, and blocks until the reply or until the
- * {@link Retries#timeout timeout} of the call. It reports failures to
- * {@link StoreHealth}, because an instance may use the store for nothing else.
+ * {@link Retries#timeout timeout} of the call.
+ * <p>
+ * Failures are counted, because an instance may use the store for nothing else. They do
+ * not begin an outage in {@link StoreHealth}, which would end other callers' waits early.
  */
 final class TokenRequests {
 
 	private final LockStore store;
 
-	private final StoreHealth health;
+	private final ListenerNotifier listeners;
 
-	TokenRequests(LockStore store, StoreHealth health) {
+	TokenRequests(LockStore store, ListenerNotifier listeners) {
 		this.store = store;
-		this.health = health;
+		this.listeners = listeners;
 	}
 
 	LockState inspect(String key, Retries retries) {
@@ -55,13 +57,11 @@ final class TokenRequests {
 	<T> T await(CompletionStage<T> reply, Retries retries) {
 		String key = retries.key();
 		Duration timeout = retries.timeout();
-		T result = FutureWaits.awaitReply(reply, timeout, (interrupt) -> new LockInterruptedException(key), (cause) -> {
+		return FutureWaits.awaitReply(reply, timeout, (interrupt) -> new LockInterruptedException(key), (cause) -> {
 			LockStoreException failure = translate(key, timeout, cause);
-			this.health.failed(failure);
+			this.listeners.storeFailed(failure);
 			return failure;
 		});
-		this.health.succeeded();
-		return result;
 	}
 
 	private static LockStoreException translate(String key, Duration timeout, Exception failure) {

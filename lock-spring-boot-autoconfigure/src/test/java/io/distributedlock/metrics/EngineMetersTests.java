@@ -36,6 +36,8 @@ class EngineMetersTests {
 
 	private static final Duration HOUR = Duration.ofHours(1);
 
+	private static final LockSpec DOCUMENT = LockSpec.of("document", 1).withWaitTime(Duration.ZERO);
+
 	private final MeterRegistry registry = new SimpleMeterRegistry();
 
 	private final FailingRequests requests = new FailingRequests(new MemoryLockStore());
@@ -63,19 +65,33 @@ class EngineMetersTests {
 
 	@Test
 	@Tag("full")
-	void instanceThatOnlyExtendsALockTokenReportsAnOutageAndItsEnd() {
+	void outageLastsUntilTheStoreWorksAgain() {
 		this.runner.run((context) -> {
 			context.getBean(EngineMeters.class).bindTo(this.registry);
 			LockOperations locks = context.getBean(LockOperations.class);
-			LockSpec document = LockSpec.of("document", 1).withWaitTime(Duration.ZERO);
-			LockToken token = locks.execute(document, (lease) -> lease.toLockToken(HOUR, "Ann"));
 			assertThat(outage()).isZero();
 			this.requests.follow((_) -> Fault.REQUEST_LOST);
-			assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> locks.extend(document, token, HOUR));
+			assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> locks.acquire(DOCUMENT));
 			Patience.await().until(() -> outage() == 1);
 			this.requests.follow((_) -> Fault.NONE);
-			locks.extend(document, token, HOUR);
 			Patience.await().until(() -> outage() == 0);
+		});
+	}
+
+	@Test
+	@Tag("full")
+	void failedCallsWithALockTokenAreCountedButBeginNoOutage() {
+		this.runner.withPropertyValues("distributed-lock.response-timeout=100ms").run((context) -> {
+			context.getBean(EngineMeters.class).bindTo(this.registry);
+			LockOperations locks = context.getBean(LockOperations.class);
+			LockToken token = locks.execute(DOCUMENT.withWaitTime(HOUR), (lease) -> lease.toLockToken(HOUR, "Ann"));
+			this.requests.follow((request) -> request.method().equals("inspect") ? Fault.SILENT : Fault.NONE);
+			for (int i = 0; i < 2; i++) {
+				assertThatExceptionOfType(LockStoreException.class)
+					.isThrownBy(() -> locks.extend(DOCUMENT, token, HOUR));
+			}
+			assertThat(context.getBean(LockStatistics.class).storeUnavailable()).isEqualTo(2);
+			assertThat(outage()).isZero();
 		});
 	}
 
