@@ -92,6 +92,11 @@ class CredentialsProviderIntegrationTests {
 		redis.cli("ACL", "DELUSER", "app");
 		locks.acquire(LOCK).close();
 		assertThat(clients(redis)).contains("user=next");
+		// Which thread subscribes could depend on a race
+		for (int i = 0; i < 10; i++) {
+			redis.cli("CLIENT", "KILL", "USER", "next");
+			locks.acquire(LOCK).close();
+		}
 		assertThat(this.ofNodes.threads).isNotEmpty()
 			.allMatch((name) -> name.startsWith("distributed-lock-completion"));
 	}
@@ -235,7 +240,7 @@ class CredentialsProviderIntegrationTests {
 		@Override
 		public Mono<RedisCredentials> resolveCredentials() {
 			this.threads.add(Thread.currentThread().getName());
-			return this.answer;
+			return this.answer.doFirst(() -> this.threads.add(Thread.currentThread().getName()));
 		}
 
 		@Override
