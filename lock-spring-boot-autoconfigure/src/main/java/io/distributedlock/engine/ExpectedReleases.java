@@ -13,7 +13,7 @@ import io.distributedlock.internal.BriefWait;
  * The locks that cancelled coroutines are about to release. A cancelled caller continues
  * before the coroutine behind its proxy has ended, so it cannot do its {@link BriefWait}.
  * The next call takes that wait over, because it would otherwise be refused on account of
- * its own predecessor.
+ * its own predecessor. The same applies to a call that has abandoned a transaction.
  */
 final class ExpectedReleases {
 
