@@ -41,6 +41,7 @@ import static org.awaitility.Awaitility.await;
  * Tests the manual's filter on Tomcat with virtual threads.
  */
 @Tag("full")
+@Tag("nightly")
 @SpringBootTest(classes = RequestLimitIntegrationTests.Application.class, webEnvironment = WebEnvironment.RANDOM_PORT,
 		properties = { "spring.threads.virtual.enabled=true", "server.address=127.0.0.1",
 				"server.tomcat.accept-count=500", "management.endpoint.health.show-components=always",
