@@ -41,11 +41,13 @@ class FaultCampaignIntegrationTests {
 	}
 
 	@Test
+	@Tag("secondary")
 	void sentinel() throws IOException {
 		neverAnythingUnexpected("sentinel", () -> new SentinelTopology(CLIENTS));
 	}
 
 	@Test
+	@Tag("secondary")
 	void cluster() throws IOException {
 		neverAnythingUnexpected("cluster", () -> new ClusterTopology(CLIENTS));
 	}

@@ -43,6 +43,7 @@ import static org.awaitility.Awaitility.await;
  * than 1.
  */
 @Tag("full")
+@Tag("secondary")
 @Tag("boot-neutral")
 class JobSimulationIntegrationTests {
 

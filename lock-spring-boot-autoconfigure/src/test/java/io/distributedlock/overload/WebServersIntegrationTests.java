@@ -39,6 +39,7 @@ import static org.mockito.Mockito.mockStatic;
  */
 @ExtendWith(OutputCaptureExtension.class)
 @Tag("full")
+@Tag("secondary")
 @Timeout(180)
 @Tag("internals")
 class WebServersIntegrationTests {

@@ -17,6 +17,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * {@link RedisClusterProcess}.
  */
 @Tag("full")
+@Tag("secondary")
 @Tag("boot-neutral")
 class RedisTopologiesIntegrationTests {
 

@@ -26,6 +26,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * must be tested without.
  */
 @Tag("full")
+@Tag("secondary")
 public class LockedCounterIntegrationTests {
 
 	private static final StressOptions OPTIONS = new StressOptions().threads(3)

@@ -28,7 +28,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * Opens the page of the instance in this JVM anew for each test.
  */
 @Tag("full")
-@Tag("browser")
+@Tag("secondary")
 @Timeout(180)
 abstract class AbstractPageIntegrationTests extends AbstractMonitorIntegrationTests {
 

@@ -31,7 +31,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled", disabledReason = Browser.MISSING)
 @Tag("full")
-@Tag("browser")
+@Tag("secondary")
 @Timeout(180)
 class FirstClickIntegrationTests {
 

@@ -41,6 +41,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @ExtendWith(OutputCaptureExtension.class)
 @Timeout(120)
 @Tag("full")
+@Tag("secondary")
 class LockMonitorIntegrationTests extends AbstractMonitorIntegrationTests {
 
 	private static final String NASTY = "a \"b\" </td><script>alert(1)</script>\n\u202eé/{}";

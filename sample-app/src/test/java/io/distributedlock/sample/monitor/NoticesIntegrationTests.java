@@ -11,7 +11,6 @@ import io.distributedlock.LockLease;
 import io.distributedlock.LockSpec;
 import io.lettuce.core.api.async.RedisListAsyncCommands;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,7 +31,6 @@ import static org.mockito.BDDMockito.willThrow;
  * The page does what the user meant, and says truthfully what has happened.
  */
 @EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled", disabledReason = Browser.MISSING)
-@Tag("nightly")
 class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 
 	private final CountDownLatch paused = new CountDownLatch(1);

@@ -29,8 +29,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 @EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled", disabledReason = Browser.MISSING)
 @Tag("full")
-@Tag("nightly")
-@Tag("browser")
+@Tag("secondary")
 @Timeout(180)
 class RedlockPageIntegrationTests {
 

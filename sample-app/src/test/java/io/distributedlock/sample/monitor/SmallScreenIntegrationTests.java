@@ -4,7 +4,6 @@ import java.util.List;
 import java.util.Map;
 
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.openqa.selenium.By;
@@ -15,7 +14,6 @@ import static org.assertj.core.api.Assertions.assertThat;
  * The page on a phone, where the locks cover the bottom of the screen.
  */
 @EnabledIf(value = "io.distributedlock.sample.monitor.Browser#isInstalled", disabledReason = Browser.MISSING)
-@Tag("nightly")
 class SmallScreenIntegrationTests extends AbstractPageIntegrationTests {
 
 	@BeforeEach

@@ -17,6 +17,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * same time.
  */
 @Tag("full")
+@Tag("secondary")
 class LocalRedisIntegrationTests {
 
 	private final RedisPort port = new RedisPort(SampleInstance.findFreePort());

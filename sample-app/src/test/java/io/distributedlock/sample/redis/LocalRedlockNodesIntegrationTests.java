@@ -18,6 +18,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * The sample with the profile {@code redlock}.
  */
 @Tag("full")
+@Tag("secondary")
 class LocalRedlockNodesIntegrationTests {
 
 	private final RedisPort data = new RedisPort(SampleInstance.findFreePort());

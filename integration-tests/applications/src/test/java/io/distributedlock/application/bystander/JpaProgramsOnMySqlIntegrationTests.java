@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
  * Runs the programs on MySQL, whose default is {@code REPEATABLE READ}.
  */
 @Tag("full")
+@Tag("secondary")
 @Tag("boot-neutral")
 class JpaProgramsOnMySqlIntegrationTests extends JpaProgramsIntegrationTests {
 

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Tag;
  * {@code mariadb-server}).
  */
 @Tag("full")
+@Tag("secondary")
 @Tag("boot-neutral")
 class ShopOnMariaDbIntegrationTests extends ShopApplicationIntegrationTests {
 

@@ -65,6 +65,7 @@ import static org.mockito.Mockito.mockStatic;
  * Tests that the recipe for Spring Batch bills each customer once.
  */
 @Tag("full")
+@Tag("secondary")
 @Timeout(300)
 class BillingIntegrationTests {
 

@@ -23,6 +23,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * scheduled task.
  */
 @Tag("full")
+@Tag("secondary")
 class DatadogAgentIntegrationTests {
 
 	private static final String CLASS_PATH = System.getProperty("java.class.path");
