@@ -46,6 +46,11 @@ class LinkageTests {
 			+ "|LockClientConfiguration -> \\S+ (replayFilter|DEFAULT_REPLAY_FILTER).*"
 			+ "|FetchedCredentials\\$Provider -> \\S+ (supportsStreaming|credentials).*");
 
+	/**
+	 * What is reached only through an override that older versions never call.
+	 */
+	private static final Pattern OVERRIDES = Pattern.compile("MissingLockErrorHandler -> \\S+ clearThreadStateFor.*");
+
 	private static final int CLASS = 7;
 
 	private static final Set<Integer> MEMBERS = Set.of(9, 10, 11);
@@ -70,7 +75,9 @@ class LinkageTests {
 			missingIn(reader).forEach((each) -> missing.add(name + " -> " + each));
 		}
 		assertThat(files).hasSizeGreaterThan(200);
-		assertThat(missing).filteredOn((each) -> !(Boot3.IN_USE && GUARDED.matcher(each).matches())).isEmpty();
+		assertThat(missing).filteredOn((each) -> !(Boot3.IN_USE && GUARDED.matcher(each).matches()))
+			.filteredOn(OVERRIDES.asMatchPredicate().negate())
+			.isEmpty();
 	}
 
 	private List<String> missingIn(ClassReader reader) throws Exception {

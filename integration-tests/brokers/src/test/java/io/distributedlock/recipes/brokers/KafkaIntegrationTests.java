@@ -33,10 +33,14 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
 import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.annotation.RetryableTopic;
+import org.springframework.kafka.config.ConcurrentKafkaListenerContainerFactory;
 import org.springframework.kafka.config.KafkaListenerEndpointRegistry;
+import org.springframework.kafka.core.ConsumerFactory;
 import org.springframework.kafka.core.KafkaTemplate;
+import org.springframework.kafka.listener.DefaultErrorHandler;
 import org.springframework.kafka.transaction.KafkaTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -108,6 +112,23 @@ class KafkaIntegrationTests {
 			};
 			application.getBean(KafkaListenerEndpointRegistry.class).getListenerContainer("batches").start();
 			AbstractContainerContract.await().untilAsserted(() -> assertThat(ledger.booked).isEqualTo(ids));
+		}
+	}
+
+	@Test
+	@SuppressWarnings("unchecked")
+	void ownFactoryUsesTheHandlerThatItIsGiven() {
+		try (ConfigurableApplicationContext application = new SpringApplicationBuilder(
+				AbstractContainerContract.Application.class, KafkaErrors.class, OwnFactory.class, Ledger.class)
+			.web(WebApplicationType.NONE)
+			.properties(broker.properties())
+			.properties("distributed-lock.store=memory", "spring.cloud.stream.function.autodetect=false")
+			.run()) {
+			application.getBean(KafkaTemplate.class)
+				.send("own", Ledger.INVALID.getBytes(StandardCharsets.UTF_8))
+				.join();
+			List<String> booked = application.getBean(Ledger.class).booked;
+			AbstractContainerContract.await().untilAsserted(() -> assertThat(booked).containsExactly("dead"));
 		}
 	}
 
@@ -353,6 +374,33 @@ class KafkaIntegrationTests {
 		@DistributedLock(name = "message", key = "#id", onceFor = "1h")
 		void onOrder(String id) {
 			this.ledger.book(new OrderEvent(id));
+		}
+
+	}
+
+	static class OwnFactory {
+
+		@Autowired
+		private Ledger ledger;
+
+		@Bean
+		static ConcurrentKafkaListenerContainerFactory<Object, Object> own(ConsumerFactory<Object, Object> consumers,
+				DefaultErrorHandler errorHandler) {
+			ConcurrentKafkaListenerContainerFactory<Object, Object> factory = new ConcurrentKafkaListenerContainerFactory<>();
+			factory.setConsumerFactory(consumers);
+			factory.setCommonErrorHandler(errorHandler);
+			return factory;
+		}
+
+		@KafkaListener(id = "own", topics = "own", containerFactory = "own")
+		@DistributedLock(name = "message", key = "#id")
+		void onOrder(String id) {
+			this.ledger.book(new OrderEvent(id));
+		}
+
+		@KafkaListener(id = "own-dlt", topics = "own-dlt")
+		void onDeadLetter(String id) {
+			this.ledger.book(new OrderEvent("dead"));
 		}
 
 	}
