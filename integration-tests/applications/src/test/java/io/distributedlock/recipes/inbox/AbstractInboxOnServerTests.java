@@ -6,6 +6,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 
 import javax.sql.DataSource;
 
+import com.alibaba.druid.pool.DruidDataSource;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
@@ -95,6 +97,27 @@ abstract class AbstractInboxOnServerTests extends AbstractInboxTests {
 		finally {
 			first.destroyForcibly();
 		}
+	}
+
+	@Test
+	void statementsPassTheWallFilterOfDruid() throws SQLException {
+		try (DruidDataSource pool = new DruidDataSource()) {
+			pool.setUrl(this.url);
+			pool.setFilters("wall");
+			Inbox inbox = new Inbox(pool, new JdbcTransactionManager(pool));
+			inbox.once("credits", "a", () -> credit(1));
+			inbox.once("credits", "a", () -> credit(2));
+			inbox.cleanUp();
+		}
+		assertThat(credits()).containsExactly(1L);
+	}
+
+	@Test
+	void workThatHidesTheEndOfItsTransactionFails() {
+		assertThatExceptionOfType(DataAccessException.class)
+			.isThrownBy(() -> this.inbox.once("credits", "a", () -> this.sql.execute("rollback")));
+		deliver("a", 1);
+		assertThat(credits()).containsExactly(1L);
 	}
 
 	@Test

@@ -109,6 +109,13 @@ abstract class AbstractInboxTests {
 	}
 
 	@Test
+	void workMayUseTheInboxForAnotherConsumer() {
+		this.inbox.once("credits", "a", () -> this.inbox.once("mails", "a", () -> credit(1)));
+		this.inbox.once("mails", "a", () -> credit(2));
+		assertThat(credits()).containsExactly(1L);
+	}
+
+	@Test
 	void duplicateKeyInTheWorkIsAFailure() {
 		deliver("a", 1);
 		assertThatExceptionOfType(DuplicateKeyException.class).isThrownBy(() -> deliver("b", 1));

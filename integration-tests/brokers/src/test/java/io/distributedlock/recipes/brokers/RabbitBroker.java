@@ -31,6 +31,8 @@ final class RabbitBroker implements Broker {
 
 	private final int port = Broker.freePort();
 
+	private final int streamPort = Broker.freePort();
+
 	/**
 	 * Start a broker, or skip the test if RabbitMQ is not installed.
 	 */
@@ -39,14 +41,16 @@ final class RabbitBroker implements Broker {
 		Path portMapper = find("epmd");
 		int mapperPort = Broker.freePort();
 		Path settings = Files.writeString(directory.resolve("rabbitmq.conf"),
-				"listeners.tcp.1 = 127.0.0.1:" + this.port + "\n");
+				"listeners.tcp.1 = 127.0.0.1:%d\nstream.listeners.tcp.1 = 127.0.0.1:%d\n".formatted(this.port,
+						this.streamPort));
+		Path plugins = Files.writeString(directory.resolve("plugins"), "[rabbitmq_stream].\n");
 		this.environment.put("HOME", directory.toString());
 		this.environment.put("ERL_EPMD_ADDRESS", "127.0.0.1");
 		this.environment.put("ERL_EPMD_PORT", String.valueOf(mapperPort));
 		this.environment.put("ERL_FLAGS", "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}");
 		this.environment.put("RABBITMQ_CONFIG_FILE", settings.toString());
 		this.environment.put("RABBITMQ_DIST_PORT", String.valueOf(Broker.freePort()));
-		this.environment.put("RABBITMQ_ENABLED_PLUGINS_FILE", directory.resolve("plugins").toString());
+		this.environment.put("RABBITMQ_ENABLED_PLUGINS_FILE", plugins.toString());
 		this.environment.put("RABBITMQ_LOG_BASE", directory.toString());
 		this.environment.put("RABBITMQ_MNESIA_BASE", directory.resolve("data").toString());
 		this.environment.put("RABBITMQ_NODENAME", "recipes@localhost");
@@ -94,6 +98,10 @@ final class RabbitBroker implements Broker {
 
 	int port() {
 		return this.port;
+	}
+
+	int streamPort() {
+		return this.streamPort;
 	}
 
 	@Override
