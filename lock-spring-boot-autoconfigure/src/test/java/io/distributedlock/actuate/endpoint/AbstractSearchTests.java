@@ -73,7 +73,9 @@ abstract class AbstractSearchTests {
 	}
 
 	private void store(List<String> marks) {
-		Futures.collect(marks.stream().map((mark) -> this.locks.store().acquire(new LeaseRequest(mark, OWNER, PERIOD), false)))
+		Futures
+			.collect(marks.stream()
+				.map((mark) -> this.locks.store().acquire(new LeaseRequest(mark, OWNER, PERIOD), false)))
 			.toCompletableFuture()
 			.join();
 	}
