@@ -1,6 +1,6 @@
 # Locks on a quorum of five Redis nodes. The sample starts those that do not run; the data of the shop stays on the one
-# Redis that spring.data.redis.* or sample.redis.port names. Kill one or two of the nodes, and the shop goes on:
-# redis-cli -p 6391 shutdown nosave
+# Redis that spring.data.redis.* or sample.redis.port names. Kill one or two of the nodes, and the shop goes on. The log
+# has the process IDs of those that the sample has started.
 distributed-lock:
   locks:
     cashiers:

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import redis.embedded.core.ExecutableProvider;
 import redis.embedded.model.OS;
 
+import org.springframework.util.Assert;
 import org.springframework.util.FileSystemUtils;
 
 /**
@@ -24,6 +25,9 @@ import org.springframework.util.FileSystemUtils;
  * application still releases its locks. For the same reason the server runs as a daemon:
  * Ctrl-C in a terminal reaches all processes in the foreground, and must reach the
  * application only.
+ * <p>
+ * The server is stopped by its process, never by a command to its port. It may have ended
+ * long ago, and the port may now belong to a server with a user's data.
  */
 final class EmbeddedRedis {
 
@@ -31,11 +35,15 @@ final class EmbeddedRedis {
 
 	private static final long START_TIMEOUT = Duration.ofSeconds(10).toNanos();
 
+	private static final long STOP_TIMEOUT = Duration.ofSeconds(2).toNanos();
+
 	private static final long POLL_INTERVAL = Duration.ofMillis(10).toNanos();
 
 	private static final boolean CAN_BE_DAEMON = OS.detectOS() != OS.WINDOWS;
 
 	private static final String LOG_FILE = "redis.log";
+
+	private static final String PID_FILE = "redis.pid";
 
 	private final RedisPort port;
 
@@ -44,6 +52,8 @@ final class EmbeddedRedis {
 	private final Path executable;
 
 	private final List<String> options;
+
+	private @Nullable ProcessHandle server;
 
 	private EmbeddedRedis(RedisPort port, List<String> options) throws IOException {
 		this.port = port;
@@ -75,21 +85,43 @@ final class EmbeddedRedis {
 	 * @return whether this server answers
 	 */
 	private boolean launch() throws IOException {
-		boolean answers = false;
 		try {
 			Process process = new ProcessBuilder(command()).directory(this.directory.toFile())
 				.redirectErrorStream(true)
 				.redirectOutput(this.directory.resolve("output.log").toFile())
 				.start();
 			awaitAnswer(process);
-			answers = this.port.isRedisIn(this.directory.toString());
-		}
-		finally {
-			if (!answers) {
-				cleanUp();
+			if (this.port.isRedisIn(this.directory.toString())) {
+				this.server = CAN_BE_DAEMON ? findDaemon() : process.toHandle();
 			}
 		}
-		return answers;
+		finally {
+			if (this.server == null) {
+				abortLaunch();
+			}
+		}
+		return this.server != null;
+	}
+
+	/**
+	 * Return the process of the daemon. Unlike the ID in the file, a handle never comes
+	 * to stand for a later process.
+	 */
+	private ProcessHandle findDaemon() throws IOException {
+		long pid = Long.parseLong(Files.readString(this.directory.resolve(PID_FILE)).strip());
+		return ProcessHandle.of(pid).orElseThrow(() -> UnusableRedisException.cannotStart(this.port, readLog(), null));
+	}
+
+	/**
+	 * Kill a server that is still starting. A daemon is not a child process, and may not
+	 * have written its ID, but no other process has its new executable.
+	 */
+	private void abortLaunch() {
+		String path = this.executable.toString();
+		ProcessHandle.allProcesses()
+			.filter((process) -> process.info().command().filter(path::equals).isPresent())
+			.forEach(ProcessHandle::destroyForcibly);
+		deleteFiles();
 	}
 
 	private List<String> command() {
@@ -99,7 +131,7 @@ final class EmbeddedRedis {
 		command.addAll(List.of("--dir", this.directory.toString(), "--logfile", LOG_FILE));
 		command.addAll(this.options);
 		if (CAN_BE_DAEMON) {
-			command.addAll(List.of("--daemonize", "yes", "--pidfile", this.directory.resolve("redis.pid").toString()));
+			command.addAll(List.of("--daemonize", "yes", "--pidfile", this.directory.resolve(PID_FILE).toString()));
 		}
 		return command;
 	}
@@ -144,29 +176,57 @@ final class EmbeddedRedis {
 		return text.isEmpty() ? "it does not answer." : text.toString();
 	}
 
-	/**
-	 * Stop the server and wait until it has ended.
-	 */
-	void stop() {
-		try {
-			this.port.shutDownRedis();
-			logger.info("Stopped the embedded Redis on %s".formatted(this.port));
-		}
-		catch (IOException ex) {
-			logger.warn("The embedded Redis on %s does not stop, killing it: %s".formatted(this.port, ex));
-		}
-		cleanUp();
+	long pid() {
+		return server().pid();
+	}
+
+	private ProcessHandle server() {
+		Assert.state(this.server != null, "The server has not been launched");
+		return this.server;
 	}
 
 	/**
-	 * Kill the server if it still runs, and delete its files. A daemon is not a child
-	 * process, but no other process has its executable.
+	 * Stop the server if it still runs, wait until it has ended, and delete its files.
 	 */
-	private void cleanUp() {
-		String path = this.executable.toString();
-		ProcessHandle.allProcesses()
-			.filter((process) -> process.info().command().filter(path::equals).isPresent())
-			.forEach(ProcessHandle::destroyForcibly);
+	void stop() {
+		if (server().isAlive()) {
+			endProcess();
+			logger.info("Stopped the embedded Redis on %s".formatted(this.port));
+		}
+		if (this.port.isRedisIn(this.directory.toString())) {
+			logger.info("Keeping %s, because the Redis on %s still uses it".formatted(this.directory, this.port));
+		}
+		else {
+			deleteFiles();
+		}
+	}
+
+	private void endProcess() {
+		server().destroy();
+		if (!awaitEnd()) {
+			logger.warn("The embedded Redis on %s does not stop, killing it".formatted(this.port));
+			server().destroyForcibly();
+			awaitEnd();
+		}
+	}
+
+	private boolean awaitEnd() {
+		long start = System.nanoTime();
+		while (isRunning() && System.nanoTime() - start < STOP_TIMEOUT) {
+			LockSupport.parkNanos(POLL_INTERVAL);
+		}
+		return !isRunning();
+	}
+
+	/**
+	 * Return whether the server runs. In a container, nobody may reap an ended daemon. It
+	 * then still counts as alive, but has no command.
+	 */
+	private boolean isRunning() {
+		return server().isAlive() && server().info().command().isPresent();
+	}
+
+	private void deleteFiles() {
 		try {
 			FileSystemUtils.deleteRecursively(this.directory);
 		}

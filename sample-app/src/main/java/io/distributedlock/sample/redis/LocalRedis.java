@@ -38,8 +38,8 @@ class LocalRedis {
 		}
 		if (this.owned != null) {
 			logger.info(("Started an embedded Redis on %s. This instance owns it: when this instance stops, the Redis "
-					+ "and its data are gone, also for all others that use it")
-				.formatted(this.port));
+					+ "and its data are gone, also for all others that use it. Its process ID is %d")
+				.formatted(this.port, this.owned.pid()));
 		}
 		else {
 			logger.info(("Using the Redis that runs on %s. This instance does not own it: if another instance of this "

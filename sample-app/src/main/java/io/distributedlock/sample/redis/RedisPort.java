@@ -67,18 +67,6 @@ record RedisPort(int number) {
 		}
 	}
 
-	/**
-	 * End the Redis that listens, and wait until it has ended.
-	 */
-	void shutDownRedis() throws IOException {
-		try {
-			throw new IOException("Redis refused to shut down: " + ask("SHUTDOWN NOSAVE", 1));
-		}
-		catch (EOFException ex) {
-			// No reply but the end of the connection: the process has ended
-		}
-	}
-
 	private String ask(String command, int replyLine) throws IOException {
 		try (Socket socket = new Socket()) {
 			socket.connect(new InetSocketAddress(InetAddress.getByAddress(ADDRESS), this.number), TIMEOUT_MILLIS);

@@ -1,12 +1,15 @@
 package io.distributedlock.sample.redis;
 
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 
 import io.distributedlock.sample.SampleInstance;
+import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import org.awaitility.Awaitility;
@@ -14,6 +17,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
+
+import org.springframework.util.FileSystemUtils;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -68,6 +73,70 @@ class EmbeddedRedisIntegrationTests {
 	}
 
 	@Test
+	void sparesAServerThatHasTakenItsPort() {
+		EmbeddedRedis ended = start();
+		shutDown(this.port);
+		EmbeddedRedis foreign = start();
+		try {
+			String before = info("run_id:");
+			ended.stop();
+			assertThat(this.port.hasRedis()).isTrue();
+			assertThat(info("run_id:")).isEqualTo(before);
+		}
+		finally {
+			foreign.stop();
+		}
+	}
+
+	@Test
+	void redlockNodesSpareAServerThatHasTakenAPort() {
+		LocalRedlockNodes nodes = new LocalRedlockNodes(List.of("redis://" + this.port));
+		nodes.start();
+		shutDown(this.port);
+		EmbeddedRedis foreign = start();
+		try {
+			nodes.stop();
+			assertThat(this.port.hasRedis()).isTrue();
+		}
+		finally {
+			foreign.stop();
+		}
+	}
+
+	@Test
+	void sparesAServerThatWasRestartedByHandAndItsFiles() throws Exception {
+		EmbeddedRedis ended = start();
+		Path executable = Path.of(info("executable:"));
+		Path directory = executable.getParent();
+		shutDown(this.port);
+		Process restarted = new ProcessBuilder(executable.toString(), "--bind", RedisPort.HOST, "--port",
+				Integer.toString(this.port.number()), "--appendonly", "yes")
+			.directory(directory.toFile())
+			.redirectOutput(Redirect.DISCARD)
+			.start();
+		try {
+			Awaitility.await().ignoreExceptions().until(this.port::hasRedis);
+			ended.stop();
+			assertThat(this.port.hasRedis()).isTrue();
+			assertThat(directory.resolve("appendonly.aof")).exists();
+		}
+		finally {
+			restarted.destroyForcibly().waitFor();
+			FileSystemUtils.deleteRecursively(directory);
+		}
+	}
+
+	@Test
+	@Tag("secondary")
+	@EnabledOnOs(OS.LINUX)
+	void killsItsServerIfThatHangs() throws Exception {
+		EmbeddedRedis redis = start();
+		assertThat(new ProcessBuilder("sh", "-c", "kill -STOP " + info("process_id:")).start().waitFor()).isZero();
+		redis.stop();
+		Awaitility.await().ignoreExceptions().until(() -> !this.port.hasRedis());
+	}
+
+	@Test
 	@EnabledOnOs(OS.LINUX)
 	void isOutOfReachOfCtrlC() throws IOException {
 		EmbeddedRedis redis = start();
@@ -88,6 +157,18 @@ class EmbeddedRedisIntegrationTests {
 
 	private EmbeddedRedis start() {
 		return Objects.requireNonNull(EmbeddedRedis.start(this.port));
+	}
+
+	/**
+	 * End a server as a user does with {@code redis-cli}.
+	 */
+	static void shutDown(RedisPort port) {
+		try (RedisClient client = RedisClient.create(RedisURI.create(RedisPort.HOST, port.number()))) {
+			// A reconnect could repeat the command on the next server
+			client.setOptions(ClientOptions.builder().autoReconnect(false).build());
+			client.connect().sync().shutdown(false);
+			Awaitility.await().ignoreExceptions().until(() -> !port.hasRedis());
+		}
 	}
 
 	private String info(String field) {

@@ -34,7 +34,8 @@ class LocalRedisIntegrationTests {
 			SampleInstance owner = one.output().contains("Started an embedded Redis") ? one : two;
 			SampleInstance guest = (owner != one) ? one : two;
 			assertThat(owner.output())
-				.contains("Started an embedded Redis on %s. This instance owns it".formatted(this.port));
+				.contains("Started an embedded Redis on %s. This instance owns it".formatted(this.port))
+				.containsPattern("Its process ID is \\d+");
 			assertThat(guest.output()).contains("Using the Redis that runs on %s.".formatted(this.port))
 				.contains("does not own it");
 			owner.put("/stock/pear?quantity=5");

@@ -1,6 +1,5 @@
 package io.distributedlock.sample.redis;
 
-import java.io.IOException;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -30,7 +29,7 @@ class LocalRedlockNodesIntegrationTests {
 		.toList();
 
 	@Test
-	void goesOnWithoutTwoOfItsFiveNodes() throws IOException {
+	void goesOnWithoutTwoOfItsFiveNodes() {
 		try (SampleInstance instance = SampleInstance.launch("--spring.profiles.active=redlock",
 				"--sample.redis.port=" + this.data.number(), "--distributed-lock.wait-time=500ms",
 				"--distributed-lock.redlock.nodes="
@@ -44,10 +43,10 @@ class LocalRedlockNodesIntegrationTests {
 			assertThat(keys(this.nodes.get(0))).filteredOn((key) -> key.contains("stock::") && !key.endsWith(":notes"))
 				.containsExactly("lock:{stock::pear}:fence");
 
-			this.nodes.get(0).shutDownRedis();
-			this.nodes.get(1).shutDownRedis();
+			EmbeddedRedisIntegrationTests.shutDown(this.nodes.get(0));
+			EmbeddedRedisIntegrationTests.shutDown(this.nodes.get(1));
 			assertThat(instance.post("/stock/pear/reserve").body()).contains("3");
-			this.nodes.get(2).shutDownRedis();
+			EmbeddedRedisIntegrationTests.shutDown(this.nodes.get(2));
 			// A reservation would wait for 30 seconds
 			assertThat(instance.post("/orders/42/pay").statusCode()).isEqualTo(503);
 

@@ -11,7 +11,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.assertj.core.api.Assertions.assertThatIOException;
 
 class RedisPortTests {
 
@@ -74,13 +73,6 @@ class RedisPortTests {
 	void knowsRedisAlthoughItGarblesTheNameOfTheUser() throws IOException {
 		try (FakeService redis = new FakeService("*2\r\n$3\r\ndir\r\n$15\r\n/Users/Ren?/one\r\n")) {
 			assertThat(redis.port().isRedisIn("/Users/René/one")).isTrue();
-		}
-	}
-
-	@Test
-	void reportsARefusedShutdown() throws IOException {
-		try (FakeService redis = new FakeService("-ERR Errors trying to SHUTDOWN. Check logs.\r\n")) {
-			assertThatIOException().isThrownBy(redis.port()::shutDownRedis).withMessageContaining("Check logs");
 		}
 	}
 
