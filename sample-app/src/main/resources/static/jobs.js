@@ -11,10 +11,13 @@ const POLL_MILLIS = 250;
 const OUTCOMES = { none: 'not run yet', died: 'lost its lock' };
 
 const NOTICES = {
-  succeeded: 'Your click started the job.',
+  succeeded: 'Your click started the job, and that run succeeded.',
   failed: 'Your click started the job, and that run failed.',
   died: 'Your click started the job, and that run lost its lock.',
 };
+
+// The status 423 does not tell these apart
+const REFUSED = 'Your click did not start the job, because it is about to run, is running, or has just run.';
 
 const dateAndTime = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit',
   second: '2-digit', hourCycle: 'h23' });
@@ -79,6 +82,6 @@ byId('check').addEventListener('click', () => whileBusy([byId('check')], byId('c
     setText(notice, NOTICES[outcome] ?? 'Your click started the job, but its outcome is unknown.', outcome !== 'succeeded');
   }
   catch (error) {
-    setText(notice, (error.status === 423) ? 'The job was busy, so your click did not start it.' : reason(error), true);
+    setText(notice, (error.status === 423) ? REFUSED : reason(error), true);
   }
 }));

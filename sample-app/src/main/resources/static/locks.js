@@ -125,6 +125,10 @@ export function showLocks(state) {
 export function showStale(feed) {
   table.classList.add('stale');
   byId('leader').textContent = 'not known';
+  byId('totals').replaceChildren();
+  byId('more').hidden = true;
+  byId('summary').textContent = '';
+  summarized = { at: 0, locks: 0 };
   showWhetherEmpty();
   setFeed(feed, false);
 }

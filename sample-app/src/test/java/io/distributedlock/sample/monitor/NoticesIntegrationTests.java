@@ -170,6 +170,50 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 	}
 
 	@Test
+	void refusedClickDoesNotCallAnIdleJobBusy() {
+		// The answer is the same as in the moment before a due time
+		hold("stock-check");
+		browser.findElement(By.id("check")).click();
+		await().until(() -> !isBusy("check"));
+		browser.manage().logs().get(LogType.BROWSER);
+		assertThat(text("checked"))
+			.isEqualTo("Your click did not start the job, because it is about to run, is running, or has just run.");
+	}
+
+	@Test
+	void totalsAreGoneWhileTheInstanceDoesNotAnswer() {
+		hold("held");
+		await().untilAsserted(() -> assertThat(text("totals")).containsPattern("held here\\s+1\\b"));
+		this.monitor.stop();
+		try {
+			await().until(() -> text("feed"), "Reconnecting"::equals);
+			assertThat(text("totals")).isEmpty();
+			assertThat(browser.findElement(By.id("summary")).getDomProperty("textContent")).isEmpty();
+		}
+		finally {
+			this.monitor.start();
+			await().until(() -> text("feed"), "Live"::equals);
+			browser.manage().logs().get(LogType.BROWSER);
+		}
+		assertThat(text("totals")).containsPattern("held here\\s+1\\b");
+	}
+
+	@Test
+	void saleWaitsForTheSlowHolderAsItsCardSays() {
+		LockLease counting = hold(LockSpec.of("stock", "ticket"));
+		this.redis.delete("stock:ticket");
+		sell("5", "3", true);
+		await().untilAsserted(() -> assertThat(text("totals")).containsPattern("waiting here\\s+1\\b"));
+		boolean stockIsSet = this.redis.hasKey("stock:ticket");
+		counting.release();
+		assertThat(awaitEndOfSale("with")).contains("3 sold");
+		assertThat(stockIsSet).isFalse();
+		assertThat(browser.findElement(By.cssSelector("[aria-labelledby=count-title] .hint")).getText())
+			.contains("A sale with the lock waits to set the stock")
+			.doesNotContain("Buyers wait");
+	}
+
+	@Test
 	void outcomeOfTheDepositsIsUnknownIfTheirRequestFails() {
 		willThrow(new IllegalStateException("Failed midway")).given(this.slowMotion).pause();
 		failOver();
@@ -233,7 +277,7 @@ class NoticesIntegrationTests extends AbstractPageIntegrationTests {
 				button.click();""", browser.findElement(By.id("check")), browser.findElement(By.id("checked")));
 		assertThat(notice).isEqualTo("Your click started the job, and that run is going on.");
 		await().until(() -> !isBusy("check"));
-		assertThat(text("checked")).isEqualTo("Your click started the job.");
+		assertThat(text("checked")).isEqualTo("Your click started the job, and that run succeeded.");
 		await().until(() -> text("jobs"), (jobs) -> jobs.contains("succeeded"));
 	}
 

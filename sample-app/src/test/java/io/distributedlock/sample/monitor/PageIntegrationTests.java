@@ -152,7 +152,7 @@ class PageIntegrationTests extends AbstractPageIntegrationTests {
 				"failed: <img>", "3.0 s"));
 		try (LockLease _ = this.locks.acquire(LockSpec.of("stock-check"))) {
 			browser.findElement(By.id("check")).click();
-			await().untilAsserted(() -> assertThat(text("checked")).contains("busy"));
+			await().untilAsserted(() -> assertThat(text("checked")).contains("did not start the job"));
 		}
 		assertThat(browser.manage().logs().get(LogType.BROWSER).getAll()).extracting(LogEntry::getMessage)
 			.allMatch((message) -> message.contains("stock-check") && message.contains("423"));

@@ -8,6 +8,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -38,6 +40,13 @@ class PageSourceTests {
 		String page = Files.readString(Path.of("src/main/resources/static/index.html"));
 		assertThat(QUOTE.matcher(page).results().map((quote) -> quote.group(1))).isNotEmpty()
 			.allSatisfy((quote) -> assertThat(quote).doesNotContain("${").doesNotContainPattern("= [A-Z_]+\\b"));
+	}
+
+	@ParameterizedTest
+	@ValueSource(strings = { "sale", "transfers", "failover" })
+	void pageExplainsTheLockAroundADemonstration(String name) throws IOException {
+		assertThat(Path.of("src/main/resources/static/index.html")).content()
+			.containsIgnoringWhitespaces("The lock <code>%s</code> only keeps".formatted(name));
 	}
 
 	@Test
