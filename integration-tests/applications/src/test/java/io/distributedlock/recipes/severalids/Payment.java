@@ -1,0 +1,5 @@
+package io.distributedlock.recipes.severalids;
+
+record Payment(String id, String reservation) {
+
+}

@@ -1,0 +1,6 @@
+package io.distributedlock.recipes.severalids;
+
+@SuppressWarnings("serial")
+class UnknownCouponException extends RuntimeException {
+
+}
