@@ -106,8 +106,7 @@ class WritersStepIntegrationTests {
 
 	@Test
 	void locksThatAreTranslatedOneByOneStillLoseAnUpdate() {
-		overlap((meanwhile) -> this.mistakes.issueWithATranslatedLock("A", 1, meanwhile),
-				() -> this.second.use(1, NOTHING));
+		this.mistakes.issueWithATranslatedLock("A", 1, () -> runElsewhere(() -> this.second.use(1, NOTHING)));
 		assertThat(writes()).isOne();
 	}
 
@@ -135,7 +134,7 @@ class WritersStepIntegrationTests {
 	void writerOfAnOldInstanceWithAnotherLockIsNotExcludedYet() {
 		Pages.migrationSays(
 				"Writers that had different locks, or none, exclude each other only once all instances have the new one.");
-		overlap((meanwhile) -> this.first.issue("A", 1, meanwhile), () -> this.old.use(1, NOTHING));
+		this.first.issue("A", 1, this::useOnAnOldInstance);
 		assertThat(writes()).isOne();
 	}
 
@@ -143,7 +142,8 @@ class WritersStepIntegrationTests {
 	void updateOfOneRowKeepsItsConditionAndAnOldInstancesChange() {
 		Pages.migrationSays("**Turn a bulk update into one locked call for each row, which runs the same `update`** "
 				+ "with its condition and the row's id.");
-		overlap((meanwhile) -> this.first.addBonus(1, meanwhile), () -> this.old.use(1, NOTHING));
+		this.first.addBonus(1, this::useOnAnOldInstance);
+		assertThat(writes()).isEqualTo(2);
 		this.first.addBonus(2, NOTHING);
 		assertThat(writes()).isEqualTo(2);
 	}
@@ -151,7 +151,7 @@ class WritersStepIntegrationTests {
 	@Test
 	void jobThatChangesTheEntityUndoesAnOldInstancesChange() {
 		Pages.migrationSays("Do not load and change the entity instead");
-		overlap((meanwhile) -> this.mistakes.addBonusToTheEntity(1, meanwhile), () -> this.old.use(1, NOTHING));
+		this.mistakes.addBonusToTheEntity(1, this::useOnAnOldInstance);
 		assertThat(writes()).isOne();
 	}
 
@@ -210,6 +210,14 @@ class WritersStepIntegrationTests {
 		Future<?> result = this.threads.submit(call);
 		await().until(() -> result.isDone() || newWaiters() + oldWaiters() > 0);
 		return result;
+	}
+
+	private void useOnAnOldInstance() {
+		runElsewhere(() -> this.old.use(1, NOTHING));
+	}
+
+	private void runElsewhere(Runnable call) {
+		assertThat(this.threads.submit(call)).succeedsWithin(PATIENCE);
 	}
 
 	private int writes() {

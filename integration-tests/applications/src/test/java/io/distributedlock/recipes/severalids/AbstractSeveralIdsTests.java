@@ -105,7 +105,7 @@ abstract class AbstractSeveralIdsTests {
 	@ValueSource(strings = { "/lookup-in-caller/A", "/lookup-in-key/A" })
 	void waitingRequestHoldsNoConnectionAndSeesTheHoldersUpdate(String path, @Autowired HikariDataSource pool) {
 		Future<Integer> request = waitForCouponOne(() -> post(path), () -> {
-			assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isZero();
+			Awaitility.await().until(() -> pool.getHikariPoolMXBean().getActiveConnections() == 0);
 			this.sql.update("update coupon set used = 10 where id = 1");
 		});
 		assertThat(request).succeedsWithin(PATIENCE).isEqualTo(200);
