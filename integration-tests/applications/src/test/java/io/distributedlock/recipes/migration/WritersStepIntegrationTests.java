@@ -47,7 +47,6 @@ import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 
-import static io.distributedlock.recipes.migration.CouponWriters.NOTHING;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
@@ -62,6 +61,8 @@ class WritersStepIntegrationTests {
 	static final SharedRedis redis = new SharedRedis();
 
 	private static final Duration PATIENCE = Duration.ofMinutes(1);
+
+	private static final Runnable NOTHING = CouponWriters.NOTHING;
 
 	private static AnnotationConfigApplicationContext context;
 

@@ -6,7 +6,7 @@ import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.stereotype.Component;
 
 @Component("couponIds")
-class CouponIds {
+public class CouponIds {
 
 	private final JdbcClient sql;
 

@@ -22,26 +22,26 @@ class Redemptions {
 
 	@DistributedLock(name = "coupon", key = "#id", fenced = true)
 	@Transactional
-	public void redeemById(long id) {
+	void redeemById(long id) {
 		this.coupons.findById(id).orElseThrow(UnknownCouponException::new).redeem();
 	}
 
 	// needs the fence's table
 	@DistributedLock(name = "coupon", key = "#id", fenced = true)
 	@Transactional
-	public void redeem(long id, String code) {
+	void redeem(long id, String code) {
 		this.coupons.findByIdAndCode(id, code).orElseThrow(UnknownCouponException::new).redeem();
 	}
 
 	// only if a code never moves to another row
 	@DistributedLock(name = "coupon", key = "@couponIds.byCode(#code)", fenced = true)
 	@Transactional
-	public void redeemByCode(String code) {
+	void redeemByCode(String code) {
 		this.coupons.findByCode(code).orElseThrow(UnknownCouponException::new).redeem();
 	}
 
 	@DistributedLock(name = "coupon", key = "#id", fenced = true)
-	public void pay(long id, Payment event) {
+	void pay(long id, Payment event) {
 		this.inbox.once("payments", event.id(), () -> {
 			Optional<Coupon> coupon = this.coupons.findByIdAndReservation(id, event.reservation());
 			coupon.orElseThrow(UnknownCouponException::new).redeemReservation();

@@ -101,7 +101,7 @@ class OptionalLookupTests {
 	}
 
 	@Component("couponIds")
-	static class LateCoupons {
+	public static class LateCoupons {
 
 		private final Map<String, Long> ids = new HashMap<>();
 

@@ -91,7 +91,7 @@ class MissingKeyBeanRemedyTests {
 	}
 
 	@Component
-	static class CouponIds {
+	public static class CouponIds {
 
 		public long byCode(String code) {
 			return 7;
