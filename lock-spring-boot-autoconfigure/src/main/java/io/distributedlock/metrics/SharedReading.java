@@ -1,6 +1,7 @@
 package io.distributedlock.metrics;
 
 import java.time.Duration;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 import org.jspecify.annotations.Nullable;
@@ -16,16 +17,23 @@ final class SharedReading<T> {
 
 	private final Supplier<T> source;
 
+	private final LongSupplier nanoTime;
+
 	private volatile @Nullable Reading<T> last;
 
 	SharedReading(Supplier<T> source) {
+		this(source, System::nanoTime);
+	}
+
+	SharedReading(Supplier<T> source, LongSupplier nanoTime) {
 		this.source = source;
+		this.nanoTime = nanoTime;
 	}
 
 	T get() {
 		Reading<T> reading = this.last;
-		if (reading == null || System.nanoTime() - reading.endedAt() > FRESH) {
-			reading = new Reading<>(this.source.get(), System.nanoTime());
+		if (reading == null || this.nanoTime.getAsLong() - reading.endedAt() > FRESH) {
+			reading = new Reading<>(this.source.get(), this.nanoTime.getAsLong());
 			this.last = reading;
 		}
 		return reading.value();

@@ -36,9 +36,10 @@ import static org.awaitility.Awaitility.await;
 
 /**
  * A real Prometheus with the shipped rules scrapes the services of {@link Scenarios}, in
- * real time, for about a quarter of an hour. It scrapes each instance twice: every 15
- * seconds in a job of its service, and every minute in one job for all, where a label
- * that the rules do not know names the service.
+ * real time, for about a quarter of an hour. It scrapes each instance in three jobs:
+ * every 15 seconds in a job of its service, and every minute in two jobs for all. In one
+ * of those, a label that the rules do not know names the service. The other has the
+ * labels of Prometheus's Helm chart.
  */
 @Tag("full")
 @Tag("nightly")
@@ -49,6 +50,10 @@ class AlertDrillIntegrationTests {
 	private static final Path DASHBOARD = AlertRules.RULES.resolveSibling("grafana-dashboard.json");
 
 	private static final String SHARED_JOB = "pods";
+
+	private static final String HELM_JOB = "kubernetes-pods";
+
+	private static final String HELM_LABEL = "app_kubernetes_io_name";
 
 	private static final Pattern QUOTED = Pattern.compile("\"([^\"]+)\"");
 
@@ -63,6 +68,13 @@ class AlertDrillIntegrationTests {
 	 * Each alert that has fired, by its service and name.
 	 */
 	private final Map<String, Alert> fired = new TreeMap<>();
+
+	/**
+	 * The service and name of an alert, once for each time that it has begun.
+	 */
+	private final List<String> beginnings = new ArrayList<>();
+
+	private Set<Map<String, String>> firing = Set.of();
 
 	private PrometheusProcess prometheus;
 
@@ -82,13 +94,21 @@ class AlertDrillIntegrationTests {
 			.pollInSameThread()
 			.untilAsserted(() -> assertThat(collectAlerts()).containsAll(expected)));
 		this.softly.assertThat(this.fired.keySet()).as("alerts").isSubsetOf(expected);
+		this.softly.assertThat(this.beginnings).as("each alert begins once").doesNotHaveDuplicates();
+		this.softly.assertThat(this.prometheus.query("ALERTS{alertname='LockedCallsFail'}"))
+			.as("no outage is about to be repeated")
+			.extracting(AlertDrillIntegrationTests::describe)
+			.isSubsetOf(expected);
 		this.softly.assertThat(this.fired.values()).extracting(Alert::name).containsAll(shippedAlerts());
 		this.softly.assertThat(this.prometheus.firingAlerts())
 			.as("alerts of incidents end by themselves")
 			.extracting(Alert::name)
 			.doesNotContain("LockLost", "FenceRefusedCommit", "LockDeadlock", "LockedMethodsRunUnlocked");
 		checkTexts(log.getAll());
+		checkCauseOfWaitingJob("payroll", "is not available");
+		checkCauseOfWaitingJob("invoices", "NOAUTH");
 		checkDashboard();
+		checkDashboardWithHelmLabels();
 		this.softly.assertAll();
 	}
 
@@ -99,30 +119,44 @@ class AlertDrillIntegrationTests {
 			.collect(Collectors.groupingBy(Instance::service))
 			.forEach((service, instances) -> jobs.add(job(service, "15s", instances)));
 		jobs.add(job(SHARED_JOB, "1m", this.fleet.instances()));
+		jobs.add(job(HELM_JOB, "1m", this.fleet.instances()));
 		String configuration = new Yaml().dump(Map.of("global", Map.of("evaluation_interval", "30s"), "rule_files",
 				List.of(AlertRules.RULES.toString()), "scrape_configs", jobs));
 		this.prometheus = this.fleet.own(new PrometheusProcess(this.directory, configuration));
 		await().atMost(Duration.ofMinutes(3))
 			.pollInterval(Duration.ofSeconds(1))
-			.until(() -> this.prometheus.query("up == 1").size() == 2 * this.fleet.instances().size());
+			.until(() -> this.prometheus.query("up == 1").size() == 3 * this.fleet.instances().size());
 	}
 
 	private static Map<String, Object> job(String name, String interval, List<Instance> instances) {
 		List<Map<String, Object>> targets = new ArrayList<>();
 		for (Instance instance : instances) {
-			Map<String, String> labels = name.equals(SHARED_JOB) ? Map.of("workload", instance.service()) : Map.of();
+			Map<String, String> labels = switch (name) {
+				case SHARED_JOB -> Map.of("workload", instance.service());
+				case HELM_JOB -> helmLabels(instance, targets.size());
+				default -> Map.of();
+			};
 			targets.add(Map.of("targets", List.of(instance.address()), "labels", labels));
 		}
 		return Map.of("job_name", name, "scrape_interval", interval, "metrics_path", "/actuator/prometheus",
-				"static_configs", targets);
+				"honor_labels", name.equals(HELM_JOB), "static_configs", targets);
+	}
+
+	/**
+	 * Each pod has its own node and its own revision, as during a deployment.
+	 */
+	private static Map<String, String> helmLabels(Instance instance, int number) {
+		return Map.of(HELM_LABEL, instance.service(), "namespace", "production", "pod", "pod" + number, "node",
+				"worker" + number, "pod_template_hash", "revision" + number);
 	}
 
 	private static Set<String> expectedAlerts(List<Scenario> scenarios) {
 		Set<String> expected = new TreeSet<>();
 		for (Scenario scenario : scenarios) {
 			for (String alert : scenario.alerts()) {
-				expected.add("job=%s: %s".formatted(scenario.service(), alert));
-				expected.add("workload=%s: %s".formatted(scenario.service(), alert));
+				for (String label : List.of("job", "workload", HELM_LABEL)) {
+					expected.add("%s=%s: %s".formatted(label, scenario.service(), alert));
+				}
 			}
 		}
 		return expected;
@@ -133,11 +167,24 @@ class AlertDrillIntegrationTests {
 	}
 
 	private Set<String> collectAlerts() throws IOException {
-		for (Alert alert : this.prometheus.firingAlerts()) {
-			String label = SHARED_JOB.equals(alert.labels().get("job")) ? "workload" : "job";
-			this.fired.putIfAbsent("%s=%s: %s".formatted(label, alert.labels().get(label), alert.name()), alert);
+		List<Alert> alerts = this.prometheus.firingAlerts();
+		for (Alert alert : alerts) {
+			this.fired.putIfAbsent(describe(alert.labels()), alert);
+			if (!this.firing.contains(alert.labels())) {
+				this.beginnings.add(describe(alert.labels()));
+			}
 		}
+		this.firing = alerts.stream().map(Alert::labels).collect(Collectors.toSet());
 		return this.fired.keySet();
+	}
+
+	private static String describe(Map<String, String> alert) {
+		String label = switch (alert.get("job")) {
+			case SHARED_JOB -> "workload";
+			case HELM_JOB -> HELM_LABEL;
+			default -> "job";
+		};
+		return "%s=%s: %s".formatted(label, alert.get(label), alert.get("alertname"));
 	}
 
 	/**
@@ -147,7 +194,7 @@ class AlertDrillIntegrationTests {
 	private void checkTexts(String log) throws IOException, InterruptedException {
 		for (Instance instance : this.fleet.instances()) {
 			for (Alert alert : this.fired.values()) {
-				if (instance.service().equals(alert.labels().get("job"))) {
+				if (instance.service().equals(alert.labels().getOrDefault(HELM_LABEL, alert.labels().get("job")))) {
 					this.softly.assertThat(alert.annotations().get("summary")).contains(instance.service());
 					checkDescription(alert.annotations().get("description"), instance, log);
 				}
@@ -168,6 +215,14 @@ class AlertDrillIntegrationTests {
 			.allMatch((text) -> log.contains(text) || dashboard.contains(text));
 	}
 
+	private void checkCauseOfWaitingJob(String service, String cause) throws IOException, InterruptedException {
+		for (Instance instance : this.fleet.instances()) {
+			if (instance.service().equals(service)) {
+				this.softly.assertThat(instance.get("/actuator/locks?scope=jobs").body()).contains(cause);
+			}
+		}
+	}
+
 	private static List<String> find(Pattern pattern, String text) {
 		return pattern.matcher(text).results().map((match) -> match.group(1)).toList();
 	}
@@ -183,6 +238,20 @@ class AlertDrillIntegrationTests {
 		for (String variable : JsonPath.<List<String>>read(dashboard, "$..definition")) {
 			String selector = variable.replaceAll("label_values\\((.*), \\w+\\)", "$1");
 			this.softly.assertThat(this.prometheus.query(forJob(selector, ".*"))).as(variable).isNotEmpty();
+		}
+	}
+
+	/**
+	 * Check that each panel has data, and that those of Redlock show its nodes instead of
+	 * the pods' nodes.
+	 */
+	private void checkDashboardWithHelmLabels() throws IOException {
+		for (String query : JsonPath.<List<String>>read(Files.readString(DASHBOARD), "$..expr")) {
+			List<Map<String, String>> series = this.prometheus.query(forJob(query, HELM_JOB));
+			this.softly.assertThat(series).as(query).isNotEmpty();
+			if (query.contains("redlock_node")) {
+				this.softly.assertThat(series).as(query).allMatch((labels) -> labels.get("node").contains("127.0.0.1"));
+			}
 		}
 	}
 

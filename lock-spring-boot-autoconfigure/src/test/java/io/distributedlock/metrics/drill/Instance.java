@@ -125,6 +125,15 @@ final class Instance implements AutoCloseable {
 
 	}
 
+	static class WaitingJob {
+
+		@Scheduled(cron = "0 0 3 29 2 *")
+		@ScheduledLock(name = "report")
+		void send() {
+		}
+
+	}
+
 	static class Report {
 
 		private volatile Callable<?> work = () -> "done";
