@@ -1,5 +1,6 @@
 package io.distributedlock.metrics;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -8,6 +9,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+
+import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * The alert rules with the labels of Prometheus's Helm chart: all pods share one job, and
@@ -90,6 +93,28 @@ class AlertLabelsIntegrationTests {
 			this.rules.expect("LockHeldForLong", SERVICE.formatted(service) + ",", 0, service.equals("shop"));
 		}
 		this.rules.verify(this.directory);
+	}
+
+	@Test
+	void adviceForFurtherLabelsKeepsOneAlertForEachCause() throws Exception {
+		String shipped = Files.readString(AlertRules.RULES);
+		assertThat(shipped).contains("add them to each \"without\" and \"ignoring\"",
+				"If you add a label to LockStoreFails, add it to \"ignoring\", too");
+		String edited = shipped.replace("without (", "without (ordinal, ")
+			.replace("severity: critical", "severity: critical\n          team: platform")
+			.replace("ignoring (", "ignoring (ordinal, team, ");
+		for (int ordinal = 0; ordinal < 2; ordinal++) {
+			String lock = ",name=\"order\",ordinal=\"%d\"".formatted(ordinal);
+			addPods("billing", "attempts_total", lock, "0+60");
+			addPods("billing", "attempts_failed_total", lock, "0+60");
+			addPods("billing", "failures_total", lock + ",outcome=\"thrown\",reason=\"store\"", "0+60");
+			addPods("shop", "attempts_total", lock, "0+60");
+			addPods("shop", "failures_total", lock + ",outcome=\"thrown\",reason=\"busy\"", "0+60");
+		}
+		expectOne("LockStoreFails", "billing");
+		expectOne("LockedCallsFail", "shop");
+		this.rules.expect("LockedCallsFail", SERVICE.formatted("billing") + ",", DEPLOYMENT, false);
+		this.rules.verify(Files.writeString(this.directory.resolve("rules.yml"), edited), this.directory);
 	}
 
 	/**
