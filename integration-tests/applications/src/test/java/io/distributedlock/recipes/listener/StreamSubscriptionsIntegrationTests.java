@@ -23,10 +23,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import redis.embedded.RedisServer;
 
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.data.domain.Range;
@@ -133,6 +136,18 @@ class StreamSubscriptionsIntegrationTests {
 		send("orders", "3");
 		await().untilAsserted(() -> assertThat(this.shop.done).containsExactly("2", "3"));
 		await().untilAsserted(() -> assertThat(pending()).containsExactly(duplicate));
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void subscriptionOutlastsFailedReads(CapturedOutput output) {
+		StringRedisTemplate keys = this.context.getBean(StringRedisTemplate.class);
+		keys.rename("orders", "away");
+		StreamSubscriptions.subscribe(this.container, ORDERS, CONSUMER, listener(Orders.class));
+		await().untilAsserted(() -> assertThat(output).contains("A stream listener has failed", "NOGROUP"));
+		keys.rename("away", "orders");
+		send("orders", "1");
+		await().untilAsserted(() -> assertThat(this.shop.done).containsExactly("1"));
 	}
 
 	private RecordId sendWhileBusy(String id) {

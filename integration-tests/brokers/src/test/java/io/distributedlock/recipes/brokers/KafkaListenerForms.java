@@ -160,9 +160,9 @@ class KafkaListenerForms {
 		/**
 		 * The manual's remedy for a listener that returned the future.
 		 */
-		@KafkaListener(topics = "${topic}", groupId = "${topic}-future", batch = "true")
-		void future(List<byte[]> ids) {
-			ids.forEach((id) -> this.service.bookLater("future", text(id)).join());
+		@KafkaListener(topics = "${topic}", groupId = "${topic}-future")
+		void future(String id) {
+			this.service.bookLater("future", id).join();
 		}
 
 		@KafkaListener(topics = "${topic}", groupId = "${topic}-unlocked")
