@@ -40,7 +40,7 @@ public class LockDeadlockException extends LockNotAcquiredException {
 				cycle.size()) + cycle.stream().limit(MAX_LISTED).map(Link::toString).collect(Collectors.joining("; "))
 				+ ((cycle.size() > MAX_LISTED) ? "; and more. " : ". ")
 				+ "Take the locks in the same order everywhere, or first take them together, as in "
-				+ "docs/reference/transaction-limitations.md#copying-a-lock. Or, if the work up to here is safe to "
+				+ "docs/reference/transactions.md#copying-a-lock. Or, if the work up to here is safe to "
 				+ "repeat, retry from outside the outermost lock and transaction. See docs/deadlocks.md.";
 	}
 

@@ -50,7 +50,7 @@ final class RetryForReader {
 		}
 		if (keyed) {
 			throw reader.invalid("It has retryFor and a key, but the library cannot know which keys are due.",
-					"Put retryFor on the scheduled loop, as in docs/tenant-jobs.md#one-retried-loop.", null);
+					"Put retryFor on the scheduled loop, as in docs/recipes/tenant-jobs.md#one-retried-loop.", null);
 		}
 		if (job.hasScheduleOtherThanCron()) {
 			throw reader.invalid(

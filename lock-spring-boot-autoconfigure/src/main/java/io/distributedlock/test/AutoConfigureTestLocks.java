@@ -32,6 +32,10 @@ import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
  * <p>
  * The annotation works for whole applications and for slices. Locks that the application
  * holds before the test begins stay held.
+ * <p>
+ * If a test declares {@code @TestExecutionListeners}, it needs
+ * {@code mergeMode = MERGE_WITH_DEFAULTS}, or its locks and marks remain for the next
+ * test.
  *
  * @since 0.1.0
  */

@@ -92,7 +92,7 @@ class FenceTableCheckTests {
 		this.beans = (context) -> context.registerBean(ApplicationAvailabilityBean.class, () -> availability);
 		assertThatIllegalStateException().isThrownBy(this::start)
 			.withMessageContainingAll("Lock 'product'", "'shop' " + MISSING, "schema-h2.sql",
-					"initialize-schema=always", "fence-limitations.md#a-missing-table");
+					"initialize-schema=always", "reference/fence.md#a-missing-table");
 		assertThat(availability.getReadinessState()).isEqualTo(ReadinessState.REFUSING_TRAFFIC);
 	}
 

@@ -1,10 +1,12 @@
 package io.distributedlock.interceptor;
 
+import java.io.IOException;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import java.lang.reflect.Proxy;
+import java.lang.reflect.UndeclaredThrowableException;
 import java.util.stream.Stream;
 
 import io.distributedlock.DistributedLock;
@@ -17,6 +19,7 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.core.annotation.AliasFor;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 /**
  * Tests that a lock is taken for all places of the annotation and all kinds of proxies.
@@ -173,6 +176,13 @@ class LockProxyTests {
 	}
 
 	@Test
+	void undeclaredCheckedExceptionIsWrapped() {
+		assertThatExceptionOfType(UndeclaredThrowableException.class).isThrownBy(this.locks.proxy(new Sneaky())::run)
+			.withCauseInstanceOf(IOException.class);
+		assertThat(this.locks.events()).containsExactly("lock sneaky", "unlock sneaky");
+	}
+
+	@Test
 	void doesNotLockMethodsOfObject() {
 		OnClassWithName proxy = this.locks.proxy(new OnClassWithName());
 		assertThat(proxy.toString()).isEqualTo("text");
@@ -193,6 +203,20 @@ class LockProxyTests {
 		assertThat(pointcut.matches(type.getDeclaredMethod("privateMethod"), type)).isFalse();
 		assertThat(pointcut.matches(type.getDeclaredMethod("staticMethod"), type)).isFalse();
 		assertThat(pointcut.matches(type.getDeclaredMethod("run"), type)).isTrue();
+	}
+
+	static class Sneaky {
+
+		@DistributedLock(name = "sneaky")
+		void run() {
+			raise(new IOException());
+		}
+
+		@SuppressWarnings("unchecked")
+		private static <T extends Throwable> void raise(Throwable failure) throws T {
+			throw (T) failure;
+		}
+
 	}
 
 	interface Payments {

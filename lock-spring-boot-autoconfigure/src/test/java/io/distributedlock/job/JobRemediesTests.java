@@ -51,7 +51,7 @@ class JobRemediesTests {
 
 	private static final Duration PATIENCE = Duration.ofMinutes(1);
 
-	private static final Path LIMITATIONS = Path.of("../docs/reference/scheduled-jobs-limitations.md");
+	private static final Path REFERENCE = Path.of("../docs/reference/scheduled-jobs.md");
 
 	@AutoClose
 	private final SimulatedDeployment world = new SimulatedDeployment();
@@ -78,7 +78,7 @@ class JobRemediesTests {
 		Instance before = start(JobWithTheLockOfRepairs.class);
 		runDueJobsDuringARepair(before);
 		assertThat(this.work.done).containsExactly("repair");
-		assertThat(Files.readString(LIMITATIONS)).contains("To let the job wait instead, give its `@ScheduledLock` a "
+		assertThat(Files.readString(REFERENCE)).contains("To let the job wait instead, give its `@ScheduledLock` a "
 				+ "new name, and leave the other code as it is. At the start of the job, take the old lock with a "
 				+ "`waitTime` that outlasts its other holders. Use [`LockOperations`]");
 		before.context.close();
@@ -93,7 +93,7 @@ class JobRemediesTests {
 
 	@Test
 	void jobWithANewNameRunsTwiceUnlessItIsDeployedBetweenTwoRuns() throws IOException {
-		assertThat(Files.readString(LIMITATIONS))
+		assertThat(Files.readString(REFERENCE))
 			.contains("Deploy that between two runs, or an old and a new instance both run the job.");
 		Instance old = start(JobWithTheLockOfRepairs.class);
 		start(JobThatWaitsForRepairs.class);
@@ -170,9 +170,9 @@ class JobRemediesTests {
 		String jdkProxies = "spring.aop.proxy-target-class=false";
 		Instance before = start(jdkProxies, ReactiveReport.class, DailyLimit.class);
 		assertThatIllegalArgumentException().isThrownBy(() -> before.context.getBean(JobOperations.class).start("job"))
-			.withMessageContaining("Give only that bean a class-based proxy, as in "
-					+ "docs/reference/scheduled-jobs-limitations.md#a-jdk-proxy");
-		assertThat(Files.readString(LIMITATIONS))
+			.withMessageContaining(
+					"Give only that bean a class-based proxy, as in " + "docs/reference/scheduled-jobs.md#a-jdk-proxy");
+		assertThat(Files.readString(REFERENCE))
 			.contains("annotate the job's class with `@Proxyable(ProxyType.TARGET_CLASS)`");
 		before.context.close();
 

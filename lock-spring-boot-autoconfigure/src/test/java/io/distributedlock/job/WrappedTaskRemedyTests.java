@@ -77,8 +77,8 @@ class WrappedTaskRemedyTests {
 			.asString()
 			.endsWith("Call the job from an unwrapped task of another bean instead, and run the wrapper's code "
 					+ "around that call. Leave the lock and the transaction on the job. "
-					+ "See docs/reference/scheduled-jobs-limitations.md#a-wrapped-task.");
-		assertThat(Files.readString(Path.of("../docs/reference/scheduled-jobs-limitations.md")))
+					+ "See docs/reference/scheduled-jobs.md#a-wrapped-task.");
+		assertThat(Files.readString(Path.of("../docs/reference/scheduled-jobs.md")))
 			.contains("Move `@Scheduled` to a method of another bean, and exempt only that method from the wrapper. "
 					+ "In it, run the wrapper's code around the call of the job. Leave the lock and the transaction "
 					+ "on the job, and give it `@Scheduled(cron = \"-\")` if it has no key.");

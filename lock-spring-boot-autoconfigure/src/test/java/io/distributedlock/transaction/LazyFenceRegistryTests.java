@@ -30,7 +30,7 @@ class LazyFenceRegistryTests {
 			assertThatIllegalStateException()
 				.isThrownBy(() -> ReflectionTestUtils.invokeMethod(registry, "forLock", "account::1", false))
 				.withMessage("Lock 'account::1' is fenced, but spring-jdbc is not on the class path. "
-						+ "In a test with mocks, follow docs/reference/fenced-tests.md. "
+						+ "In a test with mocks, follow docs/recipes/fenced-tests.md. "
 						+ "Remove 'fenced' only if production uses neither JDBC nor JPA.");
 		}
 	}

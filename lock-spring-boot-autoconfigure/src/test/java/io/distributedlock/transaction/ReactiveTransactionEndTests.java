@@ -82,6 +82,14 @@ class ReactiveTransactionEndTests {
 	}
 
 	@Test
+	void callThatIsShieldedAsAWholeFinishesUnderItsLock() {
+		Sinks.Empty<Void> work = Sinks.empty();
+		this.stock.sell(work.asMono()).cache().subscribe().dispose();
+		assertThat(work.currentSubscriberCount()).isOne();
+		assertHeldUntilTheReply(work::tryEmitEmpty);
+	}
+
+	@Test
 	void lockOutlastsTheCommitOfACancelledJob() {
 		Sinks.Empty<Void> work = Sinks.empty();
 		Disposable run = this.stock.count(work.asMono()).subscribe();

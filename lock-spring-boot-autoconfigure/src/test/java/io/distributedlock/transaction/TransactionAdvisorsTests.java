@@ -111,7 +111,7 @@ class TransactionAdvisorsTests {
 
 	@Test
 	void messagesNameTheOrderIfTheOwnTransactionBeginsBeforeTheLock() {
-		String page = "docs/reference/transaction-limitations.md";
+		String page = "docs/reference/transactions.md";
 		String link = page + "#a-transaction-that-begins-before-the-lock";
 		Orders orders = start(Database.class, Early.class);
 		assertThat(this.log.warnings()).isEmpty();

@@ -45,7 +45,7 @@ public record EvictionPolicy(String policy, boolean limited) {
 		}
 		return List.of(("%s may remove locks when its memory is full, as its 'maxmemory-policy' is '%s'. "
 				+ "Set it to '%s', but a full server then refuses all locks. So first move any cache that fills it, "
-				+ "without the locks, as in docs/reference/redis-limitations.md#moving-caches.")
+				+ "without the locks, as in docs/reference/redis.md#moving-caches.")
 			.formatted(server, this.policy, SAFE));
 	}
 

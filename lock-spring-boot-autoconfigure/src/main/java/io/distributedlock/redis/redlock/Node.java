@@ -522,7 +522,7 @@ final class Node {
 	static String describe(Throwable failure) {
 		return (failure instanceof TimeoutException || failure instanceof RedisCommandTimeoutException)
 				? "the handshake timed out; if the node is far away, raise 'distributed-lock.response-timeout' as in "
-						+ "docs/reference/redis-limitations.md#redlock"
+						+ "docs/reference/redis.md#redlock"
 				: Futures.message(failure);
 	}
 

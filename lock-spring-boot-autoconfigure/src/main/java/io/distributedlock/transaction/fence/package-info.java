@@ -19,7 +19,8 @@
  * fencing token asks the store whether it still has the lock. The higher number alone
  * proves nothing, as fencing tokens can restart lower after the store has lost its data.
  * Only a lock token is refused for it, because a snapshot of the store can bring back one
- * that has ended.
+ * that has ended. So if the store confirms two holders, or has lost its fencing tokens,
+ * the one that reaches the database last may commit, even if it had the lock first.
  * <p>
  * Begin with {@code FenceRegistry}.
  */

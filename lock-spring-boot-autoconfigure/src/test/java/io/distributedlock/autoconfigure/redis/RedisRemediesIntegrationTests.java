@@ -70,7 +70,7 @@ import static org.awaitility.Awaitility.await;
 @Timeout(180)
 class RedisRemediesIntegrationTests {
 
-	private static final String MOVING_CACHES = "docs/reference/redis-limitations.md#moving-caches";
+	private static final String MOVING_CACHES = "docs/reference/redis.md#moving-caches";
 
 	@AutoClose
 	private final OwnLog log = new OwnLog();
@@ -134,7 +134,7 @@ class RedisRemediesIntegrationTests {
 			assertWarning("have no key prefix", "move only the caches, as in " + MOVING_CACHES);
 			assertWarning("may remove locks",
 					"move any cache that fills it, without the locks, as in " + MOVING_CACHES);
-			assertThat(Files.readString(Path.of("../docs/reference/redis-limitations.md")))
+			assertThat(Files.readString(Path.of("../docs/reference/redis.md")))
 				.contains("declare its `LettuceConnectionFactory` with `@Bean(defaultCandidate = false)`, and pass "
 						+ "that bean to your `RedisCacheManager` with `@Qualifier`. Leave `spring.data.redis.*` as it is.");
 
@@ -224,8 +224,8 @@ class RedisRemediesIntegrationTests {
 		LockSpec stock = LockSpec.of("stock", 1).withTtl(Duration.ofSeconds(8));
 		assertThat(failureOnASlowRedis(stock)).hasMessageEndingWith("If it is only slow, raise "
 				+ "'distributed-lock.response-timeout', but keep it below half of the shortest ttl. "
-				+ "See docs/reference/redis-limitations.md#a-distant-redis.");
-		assertThat(Files.readString(Path.of("../docs/reference/redis-limitations.md")))
+				+ "See docs/reference/redis.md#a-distant-redis.");
+		assertThat(Files.readString(Path.of("../docs/reference/redis.md")))
 			.contains("Keep `response-timeout` below half of your shortest `ttl`.");
 
 		try (FaultProxy network = new FaultProxy(this.redis)) {

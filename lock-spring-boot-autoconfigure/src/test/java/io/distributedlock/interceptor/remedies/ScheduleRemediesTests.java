@@ -79,7 +79,7 @@ class ScheduleRemediesTests {
 	void waitTimeLeavesTheWarningThatTheRefusalHasAnnounced() {
 		String remedy = "To run it on each instance, set a waitTime that covers all runs, and "
 				+ "ignore the remaining warning. For a rolling deployment, see "
-				+ "docs/reference/scheduled-jobs-limitations.md#changing-a-jobs-annotation.";
+				+ "docs/reference/scheduled-jobs.md#changing-a-jobs-annotation.";
 		assertThat(this.installation.refusalOf(Scheduling.class, CommonLock.class)).endsWith(remedy);
 		assertThat(this.installation.warningOf(Scheduling.class, OnEachInstance.class)).endsWith(remedy);
 	}

@@ -213,7 +213,7 @@ class DefaultReplicasIntegrationTests {
 		this.redis.replica().pause();
 		acquire(byDefault);
 		assertThat(output).contains("With 'distributed-lock.redis.wait-for-replicas' set to true, they wait for it, "
-				+ "but all of them stop while it hangs. See docs/reference/reliability-limitations.md#stricter-settings.");
+				+ "but all of them stop while it hangs. See docs/reference/reliability.md#stricter-settings.");
 
 		assertThat(catchThrowable(() -> acquire(strict))).hasCauseInstanceOf(LockNotReplicatedException.class);
 

@@ -44,7 +44,7 @@ class OldSnapshotTests extends AbstractJpaTests {
 	@Test
 	void guardChecksAnEntityThatTheLockedCodeHasReadItself() {
 		assertConflictIn(() -> inLock(() -> basket().total--)).withMessageContainingAll("would undo", "READ_COMMITTED",
-				"advisor-order", "docs/reference/transaction-limitations.md#a-transaction-that-begins-before-the-lock");
+				"advisor-order", "docs/reference/transactions.md#a-transaction-that-begins-before-the-lock");
 	}
 
 	@Test

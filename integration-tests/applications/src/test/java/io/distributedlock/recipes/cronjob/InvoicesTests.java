@@ -106,8 +106,8 @@ class InvoicesTests {
 
 	@Test
 	void manualHasTheTestedCode() throws IOException {
-		String page = Files.readString(RecipesDocument.DOCS.resolve("reference/scheduled-jobs-limitations.md"));
-		String code = page.split("## A Kubernetes CronJob")[1].split("```(java)?")[1];
+		String page = Files.readString(RecipesDocument.DOCS.resolve("recipes/kubernetes-cronjob.md"));
+		String code = page.split("```(java)?")[1];
 		assertThat(RecipesDocument.SOURCES.resolve("cronjob/Invoices.java")).content()
 			.containsIgnoringWhitespaces(code);
 	}

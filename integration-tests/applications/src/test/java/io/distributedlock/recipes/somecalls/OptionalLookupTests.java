@@ -59,7 +59,7 @@ class OptionalLookupTests {
 
 	@Test
 	void formsAreThoseOfThePage() {
-		assertThat(RecipesDocument.DOCS.resolve("reference/annotation-limitations.md")).content()
+		assertThat(RecipesDocument.DOCS.resolve("reference/key-expressions.md")).content()
 			.contains("`%s` takes no lock".formatted(UNSAFE), "Write `%s`, and let the lookup throw".formatted(SAFE));
 	}
 

@@ -65,7 +65,7 @@ class WaitSettingsTests {
 
 	@Test
 	void waitTimeByNameAlsoEndsTheWaitInAnOutage() {
-		assertThat(RecipesDocument.DOCS.resolve("reference/testing-limitations.md")).content()
+		assertThat(RecipesDocument.DOCS.resolve("reference/testing.md")).content()
 			.contains("| `locks[wallet].wait-time=0` | a busy lock or an outage |",
 					"`distributed-lock.locks[Wallets.debit].wait-time=0`");
 		this.runner.withPropertyValues("distributed-lock.locks[wallet].wait-time=0",

@@ -52,11 +52,11 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 final class Bank implements AutoCloseable {
 
-	static final String OTHER_CAUSES = "docs/reference/transaction-limitations.md#a-transaction-that-begins-before-the-lock.";
+	static final String OTHER_CAUSES = "docs/reference/transactions.md#a-transaction-that-begins-before-the-lock.";
 
 	static final String COPY_THE_LOCK = "Take all locks before the transaction: keep each one, and copy it "
 			+ "to the outermost @Transactional method. With onceFor, minHold, onContention or a fallback, first read "
-			+ "docs/reference/transaction-limitations.md#copying-a-lock.";
+			+ "docs/reference/transactions.md#copying-a-lock.";
 
 	private static final Duration PATIENCE = Duration.ofSeconds(60);
 

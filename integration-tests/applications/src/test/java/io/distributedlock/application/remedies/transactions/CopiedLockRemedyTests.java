@@ -117,8 +117,7 @@ class CopiedLockRemedyTests {
 	}
 
 	private static void assertThatTheManualSays(String words) {
-		assertThat(Path.of("../../docs/reference/transaction-limitations.md")).content(StandardCharsets.UTF_8)
-			.contains(words);
+		assertThat(Path.of("../../docs/reference/transactions.md")).content(StandardCharsets.UTF_8).contains(words);
 	}
 
 	static class Accounts {

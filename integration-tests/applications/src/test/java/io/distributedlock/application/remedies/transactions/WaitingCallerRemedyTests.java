@@ -101,7 +101,7 @@ class WaitingCallerRemedyTests {
 			.havingCause()
 			.isInstanceOf(LockDeadlockException.class)
 			.withMessageEndingWith(". Take the locks in the same order everywhere, or first take them together, as in "
-					+ "docs/reference/transaction-limitations.md#copying-a-lock. Or, if the work up to here is safe to "
+					+ "docs/reference/transactions.md#copying-a-lock. Or, if the work up to here is safe to "
 					+ "repeat, retry from outside the outermost lock and transaction. See docs/deadlocks.md.");
 		assertThat(Bank.logged(output, "keeps other locks"))
 			.endsWith("both wait for each other. " + Bank.COPY_THE_LOCK + " This is reported once.");

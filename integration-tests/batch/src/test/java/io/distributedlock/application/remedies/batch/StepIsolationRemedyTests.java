@@ -38,7 +38,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 @Tag("boot-neutral")
 class StepIsolationRemedyTests {
 
-	private static final String PAGE = "docs/reference/transaction-limitations.md";
+	private static final String PAGE = "docs/reference/transactions.md";
 
 	private final ApplicationContextRunner runner = new ApplicationContextRunner()
 		.withUserConfiguration(Application.class)
