@@ -18,6 +18,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.Producer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -25,6 +26,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.kafka.config.KafkaListenerContainerFactory;
 import org.springframework.kafka.config.KafkaListenerEndpointRegistry;
 import org.springframework.kafka.config.MethodKafkaListenerEndpoint;
@@ -212,6 +215,16 @@ class KafkaRetriesTests {
 				processor((each) -> each.addNotRetryableExceptions(LockNotAcquiredException.class)),
 				processor((each) -> each.setRetryListeners((record, _, _) -> record.offset())),
 				processor((each) -> each.setCommitRecovered(true)));
+	}
+
+	@Test
+	@ExtendWith(OutputCaptureExtension.class)
+	void unknownVersionCausesAWarningButStarts(CapturedOutput output) {
+		KafkaMessageListenerContainer<?, ?> unknown = mock();
+		given(unknown.getContainerProperties()).willThrow(new NoSuchMethodError());
+		this.runner.withBean(MessageListenerContainer.class, () -> unknown)
+			.run((context) -> assertThat(context).hasNotFailed());
+		assertThat(output).contains("may skip a record whose lock is busy");
 	}
 
 	@Test
