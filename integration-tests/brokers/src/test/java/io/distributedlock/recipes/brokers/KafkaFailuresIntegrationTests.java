@@ -60,15 +60,17 @@ class KafkaFailuresIntegrationTests {
 			for (String id : List.of("1", "2")) {
 				application.getBean(KafkaTemplate.class).send(TOPIC, id.getBytes(StandardCharsets.UTF_8)).join();
 			}
-			AbstractContainerContract.await().untilAsserted(() -> assertThat(ATTEMPTS).allSatisfy((failure, count) -> {
-				assertThat(this.attempts.of(failure)).as(failure).endsWith("2").hasSize(count + 1);
-			}));
+			AbstractContainerContract.await().untilAsserted(() -> ATTEMPTS.forEach(this::assertAttempts));
 			AbstractContainerContract.await()
 				.untilAsserted(() -> assertThat(this.attempts.of("committed")).containsExactly("2"));
 		}
 		finally {
 			broker.stop();
 		}
+	}
+
+	private void assertAttempts(String failure, int count) {
+		assertThat(this.attempts.of(failure)).as(failure).endsWith("2").hasSize(count + 1);
 	}
 
 	private ConfigurableApplicationContext start(KafkaBroker broker) {
