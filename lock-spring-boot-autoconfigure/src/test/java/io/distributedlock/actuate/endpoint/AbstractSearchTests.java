@@ -95,11 +95,12 @@ abstract class AbstractSearchTests {
 		assertThat(locksOf(pages)).containsExactlyInAnyOrderElementsOf(this.held);
 	}
 
-	@Test
-	void marksAreSpreadOverPages() {
-		// Redis takes up to 20 steps of about 100 keys in one request
-		int limit = Math.min(2500, markCount() / 2);
-		assertThat(search("payment", 100)).extracting((page) -> page.marks().size()).allMatch((size) -> size < limit);
+	@ParameterizedTest
+	@ValueSource(ints = { 100, 1000 })
+	void pageHasLittleMoreMarksThanItsSize(int size) {
+		// The last request to Redis can take two steps of about 100 keys
+		assertThat(search("payment", size)).extracting((page) -> page.marks().size())
+			.allMatch((marks) -> marks < size + 300);
 	}
 
 	@Test
