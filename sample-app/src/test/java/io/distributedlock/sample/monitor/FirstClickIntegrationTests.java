@@ -40,7 +40,7 @@ class FirstClickIntegrationTests {
 			new Button("Count the tickets", "Counted: 0 tickets. The next sale puts tickets in stock.",
 					"stock::ticket"),
 			new Button("Send a payment twice", "Charged once", "checkout::"),
-			new Button("Check the stock now", "Your click started the job.", "stock-check"),
+			new Button("Check the stock now", "Your click started the job, and that run succeeded.", "stock-check"),
 			new Button("Provoke a deadlock", "Gave way", "account::A", "account::B"),
 			new Button("Simulate a failover", "Nothing lost", "unfenced-wallet", "wallet"));
 
