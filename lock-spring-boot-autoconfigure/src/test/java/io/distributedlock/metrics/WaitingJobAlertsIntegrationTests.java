@@ -98,8 +98,12 @@ class WaitingJobAlertsIntegrationTests {
 			admin.call("CONFIG", "SET", "requirepass", "changed");
 			admin.call("CLIENT", "KILL", "TYPE", "normal");
 		}
-		awaitRefusal();
-		scrapeUntil(12);
+		// All scrapes could otherwise meet the same attempt to reconnect, which may time
+		// out
+		while (this.minutes < 12) {
+			awaitRefusal();
+			scrapeUntil(this.minutes + 1);
+		}
 		expect("LockStoreRefuses", (minute) -> minute >= 2, (minute) -> minute == 0);
 		expectNo("LockStoreFails");
 		this.rules.verify(this.directory);

@@ -372,7 +372,7 @@ final class Node {
 
 	private void connectFailed(Throwable failure) {
 		Throwable cause = NestedExceptionUtils.getMostSpecificCause(failure);
-		this.problem = cause;
+		this.problem = RedisErrors.latestReason(this.problem, cause);
 		if (this.closed) {
 			return;
 		}
