@@ -5,9 +5,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
 import io.distributedlock.InternalApi;
-import io.lettuce.core.event.DefaultEventBus;
 import io.lettuce.core.event.Event;
-import reactor.core.scheduler.Schedulers;
+import io.lettuce.core.event.EventBus;
+import reactor.core.publisher.Flux;
 
 /**
  * Event bus for the connections for locks. The way to subscribe to an event bus differs
@@ -17,12 +17,11 @@ import reactor.core.scheduler.Schedulers;
  * @hidden
  */
 @InternalApi
-public final class ConnectionEvents extends DefaultEventBus {
+public final class ConnectionEvents implements EventBus {
 
 	private final List<Consumer<Event>> listeners = new CopyOnWriteArrayList<>();
 
 	ConnectionEvents() {
-		super(Schedulers.immediate());
 	}
 
 	/**
@@ -46,6 +45,16 @@ public final class ConnectionEvents extends DefaultEventBus {
 	@Override
 	public void publish(Event event) {
 		this.listeners.forEach((listener) -> listener.accept(event));
+	}
+
+	/**
+	 * Return no events. Lettuce requires this method before version 8, but never calls
+	 * it.
+	 */
+	@Override
+	@SuppressWarnings("deprecation")
+	public Flux<Event> get() {
+		return Flux.never();
 	}
 
 }
