@@ -3,7 +3,6 @@ package io.distributedlock.job;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.StackWalker.StackFrame;
-import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -28,14 +27,7 @@ import org.springframework.util.ConcurrentReferenceHashMap;
  * calls would not do: a task that is scheduled once for each order would look as if it
  * repeated, and lose runs.
  */
-enum ForkJoinSchedule {
-
-	REPEATING,
-
-	/**
-	 * Includes a task that is scheduled only once, because it may schedule its successor.
-	 */
-	UNKNOWN;
+final class ForkJoinSchedule {
 
 	private static final String RUNNABLE = Type.getDescriptor(Runnable.class);
 
@@ -43,37 +35,39 @@ enum ForkJoinSchedule {
 
 	private static final Set<Integer> THIS = Set.of(0);
 
-	private static final Map<Class<?>, ForkJoinSchedule> ofTaskClasses = new ConcurrentReferenceHashMap<>();
+	private static final Map<Class<?>, Boolean> repeating = new ConcurrentReferenceHashMap<>();
+
+	private ForkJoinSchedule() {
+	}
 
 	/**
-	 * Return the schedule of a running task.
+	 * Return whether a running task is known to repeat.
 	 * @param task the frame of the task's own method
 	 * @param callee the frame of the method that it has called
 	 */
-	static ForkJoinSchedule of(StackFrame task, StackFrame callee) {
+	static boolean repeats(StackFrame task, StackFrame callee) {
 		// Only a Runnable can repeat
-		if (!task.getMethodName().equals("run")) {
-			return UNKNOWN;
-		}
-		return ofTaskClasses.computeIfAbsent(task.getDeclaringClass(), (type) -> read(type, callee.getMethodName()));
+		return task.getMethodName().equals("run")
+				&& repeating.computeIfAbsent(task.getDeclaringClass(), (type) -> read(type, callee.getMethodName()));
 	}
 
-	private static ForkJoinSchedule read(Class<?> type, String calledMethod) {
-		Set<ForkJoinSchedule> found = EnumSet.noneOf(ForkJoinSchedule.class);
+	private static boolean read(Class<?> type, String calledMethod) {
+		Set<Boolean> repetitions = new HashSet<>();
 		Class<?> enclosing = type.isAnonymousClass() ? type.getEnclosingClass() : null;
 		if (type.isHidden()) {
 			visit(type, type.getName().replaceFirst("\\$\\$Lambda.*", ""),
-					(_) -> new Uses(calledMethod, Set.of(), found));
+					(_) -> new Uses(calledMethod, Set.of(), repetitions));
 		}
 		// A named class is left out, because it can have instances that are scheduled
 		// elsewhere
 		else if (enclosing != null) {
 			String task = Type.getInternalName(type);
-			visit(type, enclosing.getName(), (_) -> new Uses(task, Set.of(), found));
+			visit(type, enclosing.getName(), (_) -> new Uses(task, Set.of(), repetitions));
 			// The task may also schedule itself
-			visit(type, type.getName(), (method) -> new Uses(task, method.equals("<init>") ? Set.of() : THIS, found));
+			visit(type, type.getName(),
+					(method) -> new Uses(task, method.equals("<init>") ? Set.of() : THIS, repetitions));
 		}
-		return (found.size() == 1) ? found.iterator().next() : UNKNOWN;
+		return repetitions.equals(Set.of(true));
 	}
 
 	private static void visit(Class<?> neighbour, String className, Function<String, MethodVisitor> ofMethod) {
@@ -98,7 +92,7 @@ enum ForkJoinSchedule {
 
 	/**
 	 * Finds each use of a task in one method, by following it from its creation through
-	 * local variables. Any use but a direct call of a scheduler is unknown.
+	 * local variables. Only a direct call of a scheduler counts as repeating.
 	 */
 	private static final class Uses extends MethodVisitor {
 
@@ -107,7 +101,7 @@ enum ForkJoinSchedule {
 		 */
 		private final String task;
 
-		private final Set<ForkJoinSchedule> found;
+		private final Set<Boolean> repetitions;
 
 		private final Set<Integer> variables;
 
@@ -115,16 +109,16 @@ enum ForkJoinSchedule {
 
 		private boolean onStackBeforeLoad;
 
-		Uses(String task, Set<Integer> variables, Set<ForkJoinSchedule> found) {
+		Uses(String task, Set<Integer> variables, Set<Boolean> repetitions) {
 			super(SpringAsmInfo.ASM_VERSION);
 			this.task = task;
 			this.variables = new HashSet<>(variables);
-			this.found = found;
+			this.repetitions = repetitions;
 		}
 
 		@Override
 		public void visitInvokeDynamicInsn(String name, String descriptor, Handle bootstrap, Object... arguments) {
-			use(UNKNOWN);
+			use(false);
 			this.onStack = descriptor.endsWith(RUNNABLE) && arguments.length > 1
 					&& arguments[1] instanceof Handle method && method.getName().equals(this.task);
 		}
@@ -133,7 +127,7 @@ enum ForkJoinSchedule {
 		public void visitMethodInsn(int opcode, String owner, String name, String descriptor, boolean isInterface) {
 			String parameters = descriptor.substring(0, descriptor.indexOf(')'));
 			if (parameters.contains(RUNNABLE) || parameters.contains(OBJECT)) {
-				use(scheduleOf(owner, name));
+				use(schedulesRepeatedly(owner, name));
 			}
 			this.onStack |= name.equals("<init>") && owner.equals(this.task);
 		}
@@ -151,7 +145,7 @@ enum ForkJoinSchedule {
 		@Override
 		public void visitFieldInsn(int opcode, String owner, String name, String descriptor) {
 			if (opcode == Opcodes.PUTFIELD || opcode == Opcodes.PUTSTATIC) {
-				use(UNKNOWN);
+				use(false);
 			}
 			else if (opcode == Opcodes.GETFIELD && owner.equals(this.task)) {
 				// The task was loaded only to read one of its fields
@@ -163,23 +157,18 @@ enum ForkJoinSchedule {
 		public void visitInsn(int opcode) {
 			if (opcode == Opcodes.AASTORE || opcode == Opcodes.ARETURN
 					|| (opcode >= Opcodes.POP && opcode <= Opcodes.SWAP)) {
-				use(UNKNOWN);
+				use(false);
 			}
 		}
 
-		private static ForkJoinSchedule scheduleOf(String owner, String method) {
-			if (!owner.startsWith("java/util/concurrent/") && !owner.startsWith("org/springframework/scheduling/")) {
-				return UNKNOWN;
-			}
-			return switch (method) {
-				case "scheduleAtFixedRate", "scheduleWithFixedDelay" -> REPEATING;
-				default -> UNKNOWN;
-			};
+		private static boolean schedulesRepeatedly(String owner, String method) {
+			return (owner.startsWith("java/util/concurrent/") || owner.startsWith("org/springframework/scheduling/"))
+					&& (method.equals("scheduleAtFixedRate") || method.equals("scheduleWithFixedDelay"));
 		}
 
-		private void use(ForkJoinSchedule schedule) {
+		private void use(boolean repeats) {
 			if (this.onStack) {
-				this.found.add(schedule);
+				this.repetitions.add(repeats);
 			}
 			this.onStack = false;
 		}
