@@ -5,10 +5,10 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
+import io.distributedlock.FenceListener;
 import io.distributedlock.InternalApi;
 import io.distributedlock.LockFailure;
 import io.distributedlock.LockFailureListener;
-import io.distributedlock.engine.FenceListener;
 import io.distributedlock.metrics.IncidentRegistry.Incident;
 import io.distributedlock.metrics.IncidentRegistry.IncidentType;
 import io.micrometer.core.instrument.Clock;

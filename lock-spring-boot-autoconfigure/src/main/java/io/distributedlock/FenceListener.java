@@ -1,6 +1,4 @@
-package io.distributedlock.engine;
-
-import io.distributedlock.InternalApi;
+package io.distributedlock;
 
 /**
  * Bean that is told when the fence refuses a commit.
