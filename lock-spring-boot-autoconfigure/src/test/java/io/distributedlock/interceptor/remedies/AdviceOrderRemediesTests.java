@@ -64,7 +64,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * methods must work as before.
  */
 @Tag("full")
-@Tag("boot-neutral")
 class AdviceOrderRemediesTests {
 
 	@RegisterExtension

@@ -27,7 +27,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * access check and its marks must stay.
  */
 @Tag("full")
-@Tag("boot-neutral")
 class MovedMethodRemediesTests {
 
 	private static final String WITH_ADVICE = "to another bean, with all advice of its class, such as @Transactional, @PreAuthorize and aspects.";

@@ -29,7 +29,6 @@ import static org.assertj.core.api.Assertions.assertThat;
  * work as before.
  */
 @Tag("full")
-@Tag("boot-neutral")
 class ProxyRemediesTests {
 
 	@RegisterExtension

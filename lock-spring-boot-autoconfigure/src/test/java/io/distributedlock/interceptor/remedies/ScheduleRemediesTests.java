@@ -26,7 +26,6 @@ import static org.assertj.core.api.Assertions.assertThat;
  * turns. Two jobs that share that lock must both run, once, and one after the other.
  */
 @Tag("full")
-@Tag("boot-neutral")
 class ScheduleRemediesTests {
 
 	@RegisterExtension

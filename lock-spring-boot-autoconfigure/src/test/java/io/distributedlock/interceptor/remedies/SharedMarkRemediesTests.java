@@ -25,7 +25,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
  * run once, and keep its lock, its transaction and its marks.
  */
 @Tag("full")
-@Tag("boot-neutral")
 class SharedMarkRemediesTests {
 
 	@RegisterExtension

@@ -36,7 +36,6 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
  * lock. The work must stay under the lock and in its transaction.
  */
 @Tag("full")
-@Tag("boot-neutral")
 class ThreadRemediesTests {
 
 	@RegisterExtension
