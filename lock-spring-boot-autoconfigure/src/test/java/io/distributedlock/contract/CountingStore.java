@@ -1,5 +1,6 @@
 package io.distributedlock.contract;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
@@ -27,6 +28,8 @@ public final class CountingStore implements LockStore {
 
 	private final AtomicLong renewals = new AtomicLong();
 
+	private final AtomicLong longestRenewal = new AtomicLong();
+
 	private final AtomicLong others = new AtomicLong();
 
 	private final AtomicLong queued = new AtomicLong();
@@ -43,6 +46,14 @@ public final class CountingStore implements LockStore {
 
 	public long renewals() {
 		return this.renewals.get();
+	}
+
+	/**
+	 * Return the longest time to live that a renewal has asked for. Even a lease
+	 * without renewal can get a shorter one: as a check, or after a slow grant.
+	 */
+	public Duration longestRenewal() {
+		return Duration.ofNanos(this.longestRenewal.get());
 	}
 
 	public long commands() {
@@ -93,6 +104,7 @@ public final class CountingStore implements LockStore {
 	@Override
 	public CompletionStage<List<RenewReply>> renew(List<LeaseRequest> requests) {
 		this.renewals.incrementAndGet();
+		requests.forEach((request) -> this.longestRenewal.accumulateAndGet(request.ttl().toNanos(), Math::max));
 		return this.delegate.renew(requests);
 	}
 

@@ -26,7 +26,10 @@ import org.springframework.util.FileSystemUtils;
  */
 public final class RedisServerProcess implements RedisEndpoint, AutoCloseable {
 
-	private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
+	/**
+	 * Long enough for Wine to start on a busy machine.
+	 */
+	private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
 
 	private static final int START_ATTEMPTS = 5;
 
