@@ -43,6 +43,7 @@ import static org.awaitility.Awaitility.await;
  */
 @Tag("full")
 @Tag("nightly")
+@Tag("boot-neutral")
 @Timeout(1500)
 @ExtendWith(OutputCaptureExtension.class)
 class AlertDrillIntegrationTests {
