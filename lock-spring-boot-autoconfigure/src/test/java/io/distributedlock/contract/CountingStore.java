@@ -49,8 +49,8 @@ public final class CountingStore implements LockStore {
 	}
 
 	/**
-	 * Return the longest time to live that a renewal has asked for. Even a lease
-	 * without renewal can get a shorter one: as a check, or after a slow grant.
+	 * Return the longest time to live that a renewal has asked for. Even a lease without
+	 * renewal can get a shorter one: as a check, or after a slow grant.
 	 */
 	public Duration longestRenewal() {
 		return Duration.ofNanos(this.longestRenewal.get());

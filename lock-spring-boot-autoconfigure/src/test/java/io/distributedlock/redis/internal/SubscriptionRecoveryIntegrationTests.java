@@ -102,7 +102,11 @@ class SubscriptionRecoveryIntegrationTests {
 		try (OwnLog log = new OwnLog()) {
 			RedisServerProcess redis = server();
 			listen(this.stores.store(TestStores.standalone(redis)));
-			assertRecoveryFromARefusal(redis, 1);
+			refuseSubscriptions(redis, 1);
+			// The first refusal may be that of Lettuce's own attempt, which is not
+			// reported
+			await().until(() -> log.warnings().stream().anyMatch((warning) -> warning.startsWith("Waiters poll")));
+			assertRecovery(redis);
 			assertThat(log.warnings()).filteredOn((warning) -> warning.startsWith("Waiters poll"))
 				.singleElement()
 				.asString()
@@ -207,11 +211,19 @@ class SubscriptionRecoveryIntegrationTests {
 	}
 
 	private void assertRecoveryFromARefusal(RedisServerProcess redis, int subscriptions) {
+		refuseSubscriptions(redis, subscriptions);
+		assertRecovery(redis);
+	}
+
+	private void refuseSubscriptions(RedisServerProcess redis, int subscriptions) {
 		await().until(() -> this.checks.get() >= subscriptions && isSubscribed(redis));
 		// Refuse scripts, too, as a busy Redis does. Unlike BUSY, this ends on demand.
 		redis.cli("ACL", "SETUSER", "default", "-subscribe", "-@scripting");
 		redis.cli("CLIENT", "KILL", "TYPE", "pubsub");
 		await().until(() -> String.valueOf(redis.cli("ACL", "LOG")).contains("subscribe"));
+	}
+
+	private void assertRecovery(RedisServerProcess redis) {
 		int before = this.checks.get();
 		redis.cli("ACL", "SETUSER", "default", "+@all");
 		await().until(() -> isSubscribed(redis));
