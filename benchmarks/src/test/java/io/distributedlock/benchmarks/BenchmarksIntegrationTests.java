@@ -76,7 +76,8 @@ class BenchmarksIntegrationTests {
 	}
 
 	/**
-	 * Unlike the other figures, these do not depend on the speed of the machine.
+	 * The second holders do not depend on the speed of the machine. Calls can fail if
+	 * other work stalls it for seconds, so the night runs one test at a time.
 	 */
 	@ParameterizedTest
 	@CsvSource({ "sentinel-planned, true", "sentinel-crash, false", "address-planned, true", "address-crash, false",
