@@ -15,6 +15,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
  */
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("full")
+@Tag("secondary")
 @Tag("boot-neutral")
 class FiveNodesContractIntegrationTests {
 

@@ -17,6 +17,7 @@ import static org.assertj.core.api.Assertions.assertThat;
  * {@link LocalSecondLevelCache}.
  */
 @Tag("full")
+@Tag("secondary")
 @Tag("internals")
 class EverythingCachedTests {
 
